@@ -275,6 +275,11 @@ pub fn more_time() -> String {
     format!("help: if the system needs more time, increase {STABLE_ROUNDS} in the spec")
 }
 
+/// Returns the signature of a node that leaves an urgent action enabled.
+pub fn omitted_action(name: &str) -> Signature {
+    signature(format!("the code omits {name}"))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -183,6 +183,10 @@ impl Model {
             spec.start_empty(variables.fold(0, |all, variable| all | bit(variable)));
         }
 
+        if let Some(name) = &options.invariant {
+            spec.add_invariant(name)
+                .map_err(|error| load_error(&spec, error))?;
+        }
         spec.check_behaviour()
             .map_err(|error| load_error(&spec, error))?;
 

@@ -6,6 +6,7 @@
 use std::backtrace::Backtrace;
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
+use std::mem::DropGuard;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -37,6 +38,7 @@ thread_local! {
     static SEED: Cell<u8> = const { Cell::new(0) };
     static DRAWS: RefCell<[u32; SEQUENCES]> = const { RefCell::new([0; SEQUENCES]) };
     static IGNORES_PANICS: Cell<bool> = const { Cell::new(false) };
+    static ADAPTER_FUNCTION: Cell<Option<&'static str>> = const { Cell::new(None) };
 }
 
 // The libc functions access these values only in the simulated environment.
@@ -338,8 +340,21 @@ pub fn ignore_panics(destructors: impl FnOnce()) {
     IGNORES_PANICS.set(outer);
 }
 
-/// Reports an error if a panic is tokio's way of rejecting our single-threaded runtime.
+/// Runs a function that only a test has, so that its panic is a setup error.
+pub fn run_adapter<T>(name: &'static str, function: impl FnOnce() -> T) -> T {
+    let outer = ADAPTER_FUNCTION.replace(Some(name));
+    let _guard = DropGuard::new(outer, |outer| ADAPTER_FUNCTION.set(outer));
+    function()
+}
+
+/// Reports an error if a panic is the adapter's, or tokio's way of rejecting our single-threaded runtime.
 pub fn record_panic(message: &str) {
+    if let Some(name) = ADAPTER_FUNCTION.get().filter(|_| !IGNORES_PANICS.get()) {
+        report_text(format!(
+            "the adapter's `{name}` function {message}\nhelp: return an error if it has nothing to work with"
+        ));
+    }
+
     let is_in_runtime = matches!(CLOCK.get(), Some(Clock::Own(_))) && !IGNORES_PANICS.get();
 
     // tokio has reworded this message, and the code under test may use either version.

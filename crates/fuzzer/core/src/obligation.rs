@@ -31,6 +31,8 @@ pub enum Need {
     Eventually,
     /// It need not hold at all, and only appears in reports.
     Optional,
+    /// It cannot hold, because of a mistake in the setup. Unless it is waived, a search stops with a setup error.
+    Impossible,
 }
 
 impl Obligation {
@@ -43,6 +45,12 @@ impl Obligation {
             need,
             obstacle: None,
         }
+    }
+
+    /// Describes a mistake in the setup. It has a name, so that the user can waive it.
+    pub fn mistake(name: impl Into<String>, problem: &str, help: &str) -> Obligation {
+        Obligation::new(name, Need::Impossible, "the setup is complete", help)
+            .blocked_if(true, problem)
     }
 
     /// Sets the obstacle if `is_blocked` is true.

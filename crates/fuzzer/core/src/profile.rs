@@ -70,6 +70,8 @@ pub struct Profile {
     pub needs_new_threads: bool,
     /// Whether the user has written a condition over all nodes that must hold after every choice.
     pub has_invariants: bool,
+    /// Whether only some nodes may be down at once.
+    pub has_fault_budget: bool,
     /// The name of the function with which a node tells clients not to call it, such as
     /// `Node::accepts_call`. `None` if the user cannot write one.
     pub call_filter: Option<&'static str>,

@@ -8,7 +8,7 @@ use crate::node::NodeId;
 use crate::obligation::Obligation;
 use crate::schedule::{Choice, Configuration};
 use crate::search::SearchPolicy;
-use crate::system::{Applied, Movement, PendingLinks, Processes, Status, System};
+use crate::system::{Applied, Controllable, Movement, PendingLinks, Processes, Status, System};
 use crate::trace::Trace;
 use crate::{CheckError, Description, Options, Owner, Profile, SpecFiles, Target, TargetError};
 
@@ -203,6 +203,10 @@ impl System for ScopedSystem {
 
     fn watch_messages(&mut self, on: bool) {
         self.scope.run(|| self.system.watch_messages(on));
+    }
+
+    fn controllable(&mut self) -> Option<&mut dyn Controllable> {
+        self.system.controllable()
     }
 
     fn take_movements(&mut self) -> Vec<Movement> {

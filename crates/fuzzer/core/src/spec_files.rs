@@ -18,13 +18,15 @@ pub struct SpecFiles {
     pub root: String,
     /// The file name of the configuration.
     pub config: String,
+    /// The modules that the user has named one by one. The others may belong to other specs in their directory.
+    listed: Vec<String>,
 }
 
 impl SpecFiles {
     /// Creates a spec from its modules and configuration, each given as a `(file name, contents)`
     /// pair.
     ///
-    /// `root` is the file name of the root module.
+    /// `root` is the file name of the root module. A module that it never loads is a setup error.
     ///
     /// ```
     /// # use modelfuzz_core as modelfuzz;
@@ -40,11 +42,19 @@ impl SpecFiles {
         config: (&'a str, &'a str),
     ) -> SpecFiles {
         let all = modules.into_iter().chain([config]);
-        let files = all
-            .map(|(name, text)| (name.to_owned(), text.to_owned()))
-            .collect();
+        let files = Vec::from_iter(all.map(|(name, text)| (name.to_owned(), text.to_owned())));
 
-        SpecFiles::from_files(files, root, config.0)
+        let modules = &files[..files.len() - 1];
+        SpecFiles {
+            listed: modules.iter().map(|(name, _)| name.clone()).collect(),
+            ..SpecFiles::from_files(files, root, config.0)
+        }
+    }
+
+    /// Lists the modules that the spec must load.
+    #[doc(hidden)]
+    pub fn listed_modules(&self) -> impl Iterator<Item = &str> {
+        self.listed.iter().map(String::as_str)
     }
 
     /// Creates a spec from files that include its configuration.
@@ -58,6 +68,7 @@ impl SpecFiles {
             files,
             root: root.into(),
             config: config.into(),
+            listed: Vec::new(),
         }
     }
 
@@ -112,11 +123,7 @@ impl SpecFiles {
             }
         }
 
-        Ok(SpecFiles {
-            files,
-            root: root_name,
-            config: config_name,
-        })
+        Ok(SpecFiles::from_files(files, root_name, config_name))
     }
 
     /// Resizes a node set in the configuration to match a cluster of `nodes` nodes.

@@ -39,6 +39,9 @@ pub struct Options {
     /// An operator in the root module that overrides the configuration's `VIEW`.
     #[doc(hidden)]
     pub view: Option<String>,
+    /// An operator in the root module that is checked beside the configuration's invariants.
+    #[doc(hidden)]
+    pub invariant: Option<String>,
     /// Whether views that differ only by a permutation of the nodes count as equal.
     #[doc(hidden)]
     pub symmetry: bool,
@@ -64,6 +67,7 @@ impl Default for Options {
             oracles: Selection::default(),
             frontier: 1000,
             view: None,
+            invariant: None,
             symmetry: false,
             compare_evaluators: false,
             injected_bug: None,

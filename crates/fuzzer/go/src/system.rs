@@ -6,7 +6,7 @@ use modelfuzz_core::node::NodeId;
 use modelfuzz_core::obligation::Obligation;
 use modelfuzz_core::operation::Operations;
 use modelfuzz_core::schedule::Choice;
-use modelfuzz_core::system::{Applied, Movement, PendingLinks, Status, System};
+use modelfuzz_core::system::{Applied, Controllable, Movement, PendingLinks, Status, System};
 use modelfuzz_core::trace::Trace;
 use modelfuzz_core::{CheckError, Profile, TargetError};
 use modelfuzz_simulator::{Cluster, Faults, Snapshot};
@@ -137,6 +137,10 @@ impl System for GoSystem {
 
     fn watch_messages(&mut self, on: bool) {
         self.cluster.watch_messages(on);
+    }
+
+    fn controllable(&mut self) -> Option<&mut dyn Controllable> {
+        self.cluster.controllable()
     }
 
     fn take_movements(&mut self) -> Vec<Movement> {

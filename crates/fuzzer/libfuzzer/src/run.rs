@@ -328,7 +328,7 @@ fn start(
 
     let has_verdict = matches!(line.scope, Some(Scope::Sample | Scope::Search));
     if has_verdict {
-        (session.search).add_controls(&mut session.runner, &mut session.totals);
+        session.require_verdict()?;
     }
 
     // A campaign judges even the shortest job.

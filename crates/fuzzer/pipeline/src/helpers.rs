@@ -237,7 +237,8 @@ impl Session<'_> {
                 (Outcome::Failed(it), _) => {
                     return Ok(Answer::of_failure(it.failure, &it.file.schedule));
                 }
-                (_, receipt) => (!self.was_undecided).then_some(receipt),
+                (_, receipt) => (!self.was_undecided && self.totals.ledger().mistake().is_none())
+                    .then_some(receipt),
             },
             Errand::Candidate(candidate) => candidate
                 .work_if_passing(&mut self.runner)?

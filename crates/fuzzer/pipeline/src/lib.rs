@@ -40,7 +40,7 @@ pub use minimize::{Minimized, Minimizer};
 pub use modelfuzz_engine::search::Input;
 pub use record::Record;
 pub use session::{Outcome, Session};
-pub use settings::{Settings, dependencies, read_trace};
+pub use settings::{Settings, dependencies};
 pub use statics::{isolate, warnings_about_statics};
 pub use ticker::Ticker;
 

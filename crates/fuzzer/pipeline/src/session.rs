@@ -32,6 +32,8 @@ pub struct Session<'t> {
     pub template: ReproFile,
     /// Whether [`Session::search`] repeats its first schedules, to see that the system is deterministic.
     pub checks_determinism: bool,
+    /// Whether a mistake in the setup ends the search.
+    needs_verdict: bool,
     /// The shortest version of the undecided schedule that the search is shortening.
     undecided: Option<Found>,
     /// Whether the last input has ended with a mismatch that may or may not be a bug.
@@ -65,12 +67,31 @@ impl<'t> Session<'t> {
             totals,
             template: settings.repro_file(&mut runner, &Schedule::default()),
             checks_determinism: false,
+            needs_verdict: false,
             undecided: None,
             was_undecided: false,
             second_opinion: SecondOpinion::default(),
             runner,
             settings,
         })
+    }
+
+    /// Prepares a search that can end with a pass. It runs the negative controls, and stops at a mistake in the setup.
+    ///
+    /// # Errors
+    ///
+    /// Fails if such a mistake is known already.
+    pub fn require_verdict(&mut self) -> Result<(), SetUpError> {
+        self.needs_verdict = true;
+        self.search.add_controls(&mut self.runner, &mut self.totals);
+        self.check_setup()
+    }
+
+    fn check_setup(&self) -> Result<(), SetUpError> {
+        match self.needs_verdict.then(|| self.totals.ledger().mistake()) {
+            Some(Some(mistake)) => Err(SetUpError::Options(mistake)),
+            _ => Ok(()),
+        }
     }
 
     /// Forgets all executions so far, so that a seed gives the same schedules as in a new session.
@@ -121,7 +142,7 @@ impl<'t> Session<'t> {
             let Some(mut plan) = (!must_stop()).then(|| self.plan(request)).flatten() else {
                 return Ok(None);
             };
-            request.seed = request.seed.wrapping_add(1);
+            request.seed = request.seed.wrapping_add(u64::from(!plan.is_control()));
             if is_late && plan.is_shortening {
                 continue;
             }
@@ -222,6 +243,7 @@ impl<'t> Session<'t> {
         if let Some(failure) = failure {
             return Ok(self.classify(failure, schedule, reporter));
         }
+        self.check_setup()?;
 
         if let Some(arrival) = self.search.take_arrival() {
             let destination = self.settings.direction.destination();

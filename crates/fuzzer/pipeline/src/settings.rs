@@ -10,6 +10,9 @@ use modelfuzz_engine::features::CoverageSource;
 use modelfuzz_engine::runner::Runner;
 use modelfuzz_engine::verdict::Scope;
 use modelfuzz_report::ReproFile;
+use modelfuzz_spec::Spec;
+use modelfuzz_spec::counterexample::violated_invariant;
+use modelfuzz_tla::loader::Memory;
 
 /// A target's execution and coverage settings.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -30,6 +33,34 @@ impl Settings {
             coverage: CoverageSource::default(),
             direction: Direction::default(),
         }
+    }
+
+    /// Makes the search follow an ITF trace or a TLC counterexample. Unless the trace is only the way to a goal, the
+    /// invariant that it violates is checked too, if the spec defines it.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the file cannot be read, or is not UTF-8.
+    pub fn follow(&mut self, target: &dyn Target, path: &Path) -> Result<(), String> {
+        let name = path.display().to_string();
+        let text = std::fs::read_to_string(path)
+            .map_err(|error| format!("cannot read {name}: {error}"))?;
+        let text = text.trim_start_matches('\u{feff}');
+
+        // An invalid spec is reported when the system starts.
+        if self.direction.goal.is_none()
+            && self.options.invariant.is_none()
+            && let Some(invariant) = violated_invariant(text)
+            && let Ok(files) = target.spec(&self.options)
+            && let Ok(spec) = Spec::load(&Memory::new(files.files), &files.root, &files.config)
+            && spec.definition(&invariant).is_some()
+            && !spec.invariants().iter().any(|(it, _)| **it == *invariant)
+        {
+            self.options.invariant = Some(invariant);
+        }
+
+        self.direction.trace = Some((name, text.to_owned()));
+        Ok(())
     }
 
     /// Returns what a search with these settings promises to check. One that follows a trace ends with it.
@@ -117,6 +148,9 @@ impl Settings {
         if let Some(view) = &options.view {
             args.push(format!("--view={view}"));
         }
+        if let Some(invariant) = &options.invariant {
+            args.push(format!("--invariant={invariant}"));
+        }
         if let Some(goal) = &self.direction.goal {
             args.push(format!("--goal={goal}"));
         }
@@ -150,16 +184,4 @@ impl Settings {
 pub fn dependencies(system: &mut dyn System) -> Vec<(String, String)> {
     let processes = system.processes();
     processes.map_or(Vec::new(), |processes| processes.dependencies())
-}
-
-/// Reads a trace for [`Direction::trace`].
-///
-/// # Errors
-///
-/// Fails if the file cannot be read, or is not UTF-8.
-pub fn read_trace(path: &Path) -> Result<(String, String), String> {
-    let name = path.display().to_string();
-    let text =
-        std::fs::read_to_string(path).map_err(|error| format!("cannot read {name}: {error}"))?;
-    Ok((name, text.trim_start_matches('\u{feff}').to_owned()))
 }

@@ -4,7 +4,6 @@ use std::fmt::Display;
 use std::str::FromStr;
 
 use modelfuzz_core::{Options, Runtime, Target};
-use modelfuzz_pipeline::read_trace;
 use modelfuzz_tla::nearest;
 
 use crate::{CommandError, ExecutionArgs, SearchArgs, Settings};
@@ -28,8 +27,8 @@ impl SearchArgs {
             settings.direction.goal = Some(one_line("goal", goal)?);
         }
         if let Some(path) = &self.follow {
-            let trace = read_trace(one_line("follow", path)?.as_ref());
-            settings.direction.trace = Some(trace.map_err(CommandError::usage)?);
+            let followed = settings.follow(target, one_line("follow", path)?.as_ref());
+            followed.map_err(CommandError::usage)?;
         }
         if let Some(source) = &self.coverage {
             settings.coverage = parse_value("coverage", source)?;
@@ -69,6 +68,9 @@ fn set_options(
 
     if let Some(names) = &args.oracles {
         options.oracles = parse_value("oracles", names)?;
+    }
+    if let Some(name) = &args.invariant {
+        options.invariant = Some(one_line("invariant", name)?);
     }
     if let Some(bug) = &args.inject {
         options.injected_bug = Some(injected_bug(target, bug)?);

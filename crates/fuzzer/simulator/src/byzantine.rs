@@ -9,6 +9,7 @@
 //! Nothing that a faulty node reports is checked. It decides when to send, so a message from `relay` or `forge`
 //! arrives at once.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use arbitrary::Unstructured;
@@ -17,7 +18,7 @@ use modelfuzz_core::environment;
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::fault::{Fault, FaultKind, Number};
 use modelfuzz_core::schedule::{Choice, NodeRef, Rng};
-use modelfuzz_core::system::Moved;
+use modelfuzz_core::system::{Control, Moved};
 use modelfuzz_core::trace::{Trace, Value};
 
 use super::clock::Timers;
@@ -80,6 +81,24 @@ pub(crate) struct Adversary<N: Node> {
     seen: Vec<N::Message>,
     /// The instance of each faulty node that is not running, once it has two.
     twins: Vec<Twin<N>>,
+    pub statements: Statements,
+}
+
+/// What the two instances of each faulty node have sent, under [`Control::NoEquivocation`].
+#[derive(Default)]
+pub(crate) struct Statements(BTreeMap<NodeId, [BTreeSet<String>; 2]>);
+
+impl Statements {
+    /// Adds a message, and returns whether each instance has now sent something that the other has not. Until then, one
+    /// of them is merely behind.
+    pub fn contradicts(&mut self, id: NodeId, is_twin: bool, message: String) -> bool {
+        let both = self.0.entry(id).or_default();
+        let (own, other) = (usize::from(is_twin), usize::from(!is_twin));
+
+        let is_new = !both[other].contains(&message);
+        both[own].insert(message);
+        is_new && !both[other].is_subset(&both[own])
+    }
 }
 
 struct Twin<N: Node> {
@@ -95,6 +114,7 @@ impl<N: Node> Adversary<N> {
             forge,
             seen: Vec::new(),
             twins: Vec::new(),
+            statements: Statements::default(),
         }
     }
 
@@ -111,6 +131,7 @@ impl<N: Node> Adversary<N> {
     pub fn reset(&mut self) {
         self.seen.clear();
         self.twins.clear();
+        self.statements.0.clear();
     }
 }
 
@@ -164,7 +185,7 @@ impl<N: Node> Cluster<N> {
     pub(crate) fn preview_attack(&self, attack: Attack, mut fault: Fault) -> Option<Vec<Value>> {
         let (from, mut messages) = (self.attacker(fault)?, Vec::new());
         run_unchecked(|| {
-            if let Some((route, message)) = self.compose(from, attack, &mut fault) {
+            if let Some((route, message, _)) = self.compose(from, attack, &mut fault) {
                 messages = self.spec_messages(route, &message);
             }
         });
@@ -215,7 +236,17 @@ impl<N: Node> Cluster<N> {
         mut fault: Fault,
         trace: &mut Trace,
     ) -> Option<Fault> {
-        let (route, message) = self.compose(from, attack, &mut fault)?;
+        let is_controlled = attack == Attack::Forge && self.control == Some(Control::NoForgeries);
+        if is_controlled {
+            fault.bytes.fill(0);
+        }
+
+        let (route, message, used) = self.compose(from, attack, &mut fault)?;
+        if is_controlled && used == 0 {
+            self.sync_before_input(route.to, trace);
+            return Some(fault);
+        }
+
         let number = self.network.take_number();
         if self.movements.is_some() {
             let sent = Moved::Sent {
@@ -229,13 +260,13 @@ impl<N: Node> Cluster<N> {
         Some(fault)
     }
 
-    /// Makes the message of `relay` or `forge`, and resolves the fault's operands.
+    /// Makes the message of `relay` or `forge`, and resolves the fault's operands. Also returns how many of its bytes count.
     fn compose(
         &self,
         from: NodeId,
         attack: Attack,
         fault: &mut Fault,
-    ) -> Option<(Route, N::Message)> {
+    ) -> Option<(Route, N::Message, usize)> {
         let is_reachable = |to| {
             !self.adversary.has(to) && self.is_up(to) && !self.network.is_cut(Route { from, to })
         };
@@ -250,7 +281,8 @@ impl<N: Node> Cluster<N> {
         } else {
             let (forge, node) = (forge.as_ref()?, self.hosts[from.index()].visit()?);
             let bytes = &mut Unstructured::new(&fault.bytes);
-            let message = self.hooks.owner.run(|| forge(node, seen, bytes)).ok()?;
+            let forge = || environment::run_adapter("forge", || forge(node, seen, bytes));
+            let message = self.hooks.owner.run(forge).ok()?;
 
             // `Unstructured` takes lengths from the end, so the rest is unused only if it is the tail.
             let rest = bytes.peek_bytes(bytes.len()).expect("these bytes remain");
@@ -262,6 +294,6 @@ impl<N: Node> Cluster<N> {
         };
         fault.bytes[used..].fill(0);
 
-        Some((Route { from, to }, message))
+        Some((Route { from, to }, message, used))
     }
 }

@@ -4,6 +4,7 @@ use std::fmt::Display;
 
 use super::cluster::Cluster;
 use super::node::{Context, Node};
+use modelfuzz_core::environment;
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::operation::{Operations, Request, Workload};
 use modelfuzz_core::schedule::{Call, Choice, NodeRef};
@@ -110,6 +111,7 @@ impl<N: Node> Cluster<N> {
             Trigger::Local
         };
 
+        environment::begin_call();
         let mut handled = Ok(());
         self.call_for(trigger, id, trace, |node, cx| {
             handled = node.call(request, cx)

@@ -25,7 +25,9 @@ use modelfuzz_core::schedule::{Choice, NodeRef, Unsynced};
 use modelfuzz_core::state::Trigger;
 use modelfuzz_core::statics::{self, Life};
 use modelfuzz_core::system::PendingLinks;
-use modelfuzz_core::system::{Applied, Moved, Movement, Status, System, Time};
+use modelfuzz_core::system::{
+    Applied, Control, Controllable, Moved, Movement, Status, System, Time,
+};
 use modelfuzz_core::trace::{Event, Trace, Value};
 use modelfuzz_core::{CheckError, Owner, Profile, TargetError};
 
@@ -141,6 +143,9 @@ pub struct Cluster<N: Node> {
     /// The first adapter error in this execution.
     pub(crate) mistake: Option<String>,
     pub(crate) gaps: Gaps,
+    pub(crate) control: Option<Control>,
+    /// What the nodes had [stored](Controllable::stored) when this execution stopped.
+    pub(crate) stored_at_stop: u64,
     /// The message movements, if recording is enabled.
     pub(crate) movements: Option<Vec<Movement>>,
 }
@@ -174,6 +179,8 @@ impl<N: Node> Cluster<N> {
             reported_calls: Vec::new(),
             mistake: None,
             gaps: Gaps::default(),
+            control: None,
+            stored_at_stop: 0,
             movements: None,
         })
     }
@@ -238,6 +245,7 @@ impl<N: Node> Cluster<N> {
         self.stop();
         self.workload.reset();
         self.mistake = None;
+        self.stored_at_stop = 0;
         self.has_used_tcp = false;
         self.gaps.begin_execution();
         if let Some(movements) = &mut self.movements {
@@ -326,6 +334,9 @@ impl<N: Node> Cluster<N> {
 
     /// Restarts a node from its disk.
     pub(crate) fn start_again(&mut self, id: NodeId, trace: &mut Trace) {
+        if self.control == Some(Control::Wipe) {
+            self.wipe_disks(id);
+        }
         if let Some((directories, instance)) = self.directory_of(id) {
             directories.restart(instance);
         }
@@ -534,6 +545,14 @@ impl<N: Node> Cluster<N> {
             }
             self.has_used_tcp |= (self.hooks.is_tcp)(&message);
 
+            if self.control == Some(Control::NoEquivocation) && self.adversary.has(from) {
+                let text = self.hooks.owner.run(|| format!("{message:?}"));
+                let is_twin = self.hosts[from.index()].is_twin;
+                if self.adversary.statements.contradicts(from, is_twin, text) {
+                    continue;
+                }
+            }
+
             // On a connection, nothing may overtake a message that is waiting for the disk, or a
             // crash would leave a gap.
             let waits = when == SendWhen::AfterSync
@@ -597,6 +616,7 @@ impl<N: Node> System for Cluster<N> {
 
     fn stop(&mut self) {
         let _environment = self.enter_environment();
+        let stored = self.stored();
         if self.hooks.has_own_handlers {
             self.probe_handlers();
         }
@@ -632,6 +652,7 @@ impl<N: Node> System for Cluster<N> {
         if let Some(directories) = &self.directories {
             directories.reset();
         }
+        self.stored_at_stop = stored;
     }
 
     fn apply(&mut self, choice: Choice, trace: &mut Trace) -> Applied {
@@ -758,6 +779,10 @@ impl<N: Node> System for Cluster<N> {
 
     fn watch_messages(&mut self, on: bool) {
         self.movements = on.then(Vec::new);
+    }
+
+    fn controllable(&mut self) -> Option<&mut dyn Controllable> {
+        Some(self)
     }
 
     fn take_movements(&mut self) -> Vec<Movement> {

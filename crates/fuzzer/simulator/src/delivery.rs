@@ -3,7 +3,7 @@
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::{Choice, LinkRef};
 use modelfuzz_core::state::Trigger;
-use modelfuzz_core::system::Moved;
+use modelfuzz_core::system::{Control, Moved};
 use modelfuzz_core::trace::{Event, Trace, Value};
 
 use super::cluster::Cluster;
@@ -106,9 +106,14 @@ impl<N: Node> Cluster<N> {
             .run(|| self.adversary.see(route.to, &message));
 
         let trigger = Trigger::Received(self.spec_messages(route, &message));
+        let receive = match self.control {
+            Some(Control::NoDeliveries) => self.hooks.ignore,
+            _ => N::receive,
+        };
+
         self.sync_before_input(route.to, trace);
         self.call_for(trigger, route.to, trace, |node, cx| {
-            node.receive(route.from, message, cx)
+            receive(node, route.from, message, cx);
         });
     }
 

@@ -71,6 +71,9 @@ pub trait Directories {
     /// Freezes the directory, unless it is frozen already.
     fn crash(&self, instance: Instance, loss: Loss);
 
+    /// Makes the next restart find the directory empty.
+    fn wipe(&self, instance: Instance);
+
     /// Restores what has survived the crash.
     fn restart(&self, instance: Instance);
 }

@@ -1,5 +1,5 @@
 //! Notices the parts of an adapter that the simulation leaves out: handlers that it never calls, faults that no node
-//! meets, and nodes that do not exist. Each becomes an obligation.
+//! meets, and nodes that do not exist. Each is a mistake in the setup or, if it may still happen, an obligation.
 //!
 //! Rust cannot tell whether a type overrides a method. The cluster therefore calls each handler that does not run
 //! once, on a node that it is about to drop, and sees whether the default implementation runs.
@@ -52,17 +52,17 @@ impl Handler {
             ],
             Handler::Tick => [
                 "tick",
-                "`Node::tick` never ran, because `HAS_TICKS` or `accepts_tick` is false",
+                "`Node::tick` does not run, because `HAS_TICKS` or `accepts_tick` is false",
                 "add `const HAS_TICKS: bool = true;` and accept ticks, or remove the method",
             ],
             Handler::Connected => [
                 "connected",
-                "`Node::connected` never ran, because the links are not connections",
+                "`Node::connected` cannot run, because the links are not connections",
                 "add `const LINKS: Links = Links::Connections;`, or remove the method",
             ],
             Handler::Call => [
                 "call",
-                "`Node::call` never ran, because the simulation has no operations",
+                "`Node::call` cannot run, because the simulation has no operations",
                 "declare them with `.operation(...)`, or remove the method",
             ],
             Handler::State => [
@@ -94,6 +94,8 @@ pub(crate) struct Gaps {
     known: BTreeSet<Handler>,
     /// Those that the node turned out to implement when it was probed.
     neglected: BTreeSet<Handler>,
+    /// Whether the nodes have `HAS_TICKS`, so that one may still accept a tick.
+    has_ticks: bool,
     displaced_timeouts: usize,
     executions: usize,
     /// Whether a node has waited for its disk.
@@ -191,10 +193,17 @@ impl Gaps {
 
             let [name, obstacle, help] = handler.explanation();
             let name = format!("handler/{name}");
-            let obligation = Obligation::new(name, Need::Eventually, "the handler runs", help);
-
             let has_run = self.called.contains(handler);
-            all.push((obligation.blocked_if(!has_run, obstacle), has_run));
+
+            let may_run = matches!(handler, Handler::Timeout | Handler::Synced)
+                || *handler == Handler::Tick && self.has_ticks;
+            let obligation = if has_run || may_run {
+                Obligation::new(name, Need::Eventually, "the handler runs", help)
+                    .blocked_if(!has_run, obstacle)
+            } else {
+                Obligation::mistake(name, obstacle, help)
+            };
+            all.push((obligation, has_run));
         }
         all
     }
@@ -235,18 +244,15 @@ impl Gaps {
     /// A loop over all possible nodes is no mistake, and it starts with the first.
     fn of_lookups(&self, nodes: u8) -> Option<(Obligation, bool)> {
         let looked_up = self.looked_up.get();
-        let missing = (nodes..64)
-            .find(|id| looked_up & 1 << id != 0)
-            .map(NodeId)?;
+        let missing = (nodes..64).find(|id| looked_up & 1 << id != 0);
+        let missing = NodeId(missing.filter(|_| looked_up & 1 == 0)?);
 
-        let has_first = looked_up & 1 != 0;
         let help = "check the number of nodes, and that n1 is `NodeId(0)`";
-        let obstacle =
-            format!("a condition looks up {missing}, which does not exist, but never n1");
-        let name = format!("node/{missing}");
-        let obligation =
-            Obligation::new(name, Need::Eventually, "conditions read real nodes", help);
-        Some((obligation.blocked_if(!has_first, &obstacle), has_first))
+        let problem = format!("a condition looks up {missing}, which does not exist, but never n1");
+        Some((
+            Obligation::mistake(format!("node/{missing}"), &problem, help),
+            false,
+        ))
     }
 
     fn of_dead_ends(&self) -> Evidence {
@@ -265,8 +271,7 @@ impl Gaps {
                     "check the number of nodes, and that n1 is `NodeId(0)`",
                 )
             };
-            let obligation = Obligation::new(name, Need::Eventually, "the message arrives", help);
-            all.push((obligation.blocked_if(true, &obstacle), false));
+            all.push((Obligation::mistake(name, &obstacle, help), false));
         }
         all
     }
@@ -277,6 +282,7 @@ impl<N: Node> Cluster<N> {
     pub(crate) fn probe_handlers(&mut self) {
         let is_displaced = self.gaps.displaced_timeouts >= MAX_DISPLACED_TIMEOUTS;
         let is_late = self.gaps.executions >= PATIENCE;
+        self.gaps.has_ticks = N::HAS_TICKS;
         for (handler, is_ruled_out) in [
             (Handler::State, true),
             (Handler::Tick, !N::HAS_TICKS || is_late),

@@ -17,6 +17,8 @@ pub struct Hooks<N: Node> {
     /// Whether the node simulates TCP. If so, it is told about network changes, and can close its
     /// connections in [`Node::crash`].
     pub has_kernel: bool,
+    /// Whether the cluster's disks hold the nodes' data. A C library keeps that itself.
+    pub uses_our_disks: bool,
     /// Returns whether part of the node is blocked on a write. If so, a `timeout` choice only
     /// completes the oldest pending writes.
     pub waits_for_disk: fn(&N) -> bool,
@@ -28,6 +30,8 @@ pub struct Hooks<N: Node> {
     pub is_tcp: fn(&N::Message) -> bool,
     /// Returns whether a message belongs to a transfer that flow control has cut into pieces.
     pub is_transfer: fn(&N::Message) -> bool,
+    /// Like [`Node::receive`], but keeps the message from the code under test.
+    pub ignore: fn(&mut N, NodeId, N::Message, &mut Context<'_, N>),
     /// Notifies the sender and the receiver of a lost message.
     pub lost: fn(&mut N, &N::Message, &mut Context<'_, N>),
     /// Tells the node that a peer is about to restart.
@@ -43,11 +47,13 @@ impl<N: Node> Default for Hooks<N> {
             has_own_handlers: true,
             skips_silent_timers: false,
             has_kernel: false,
+            uses_our_disks: true,
             waits_for_disk: |_| false,
             state: |node| Some(Value::from_serde(&node.state())),
             can_duplicate: |_| true,
             is_tcp: |_| false,
             is_transfer: |_| false,
+            ignore: |_, _, _, _| {},
             lost: |_, _, _| {},
             peer_restarts: |_, _, _| {},
             network_changed: |_, _, _| {},

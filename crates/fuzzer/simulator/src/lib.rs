@@ -30,6 +30,7 @@ mod checks;
 mod clock;
 mod cluster;
 mod connections;
+mod controls;
 mod debug_output;
 mod delivery;
 mod directories;

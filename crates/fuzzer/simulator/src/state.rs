@@ -112,7 +112,9 @@ impl Reported {
             _ => Waiting::SinceEarlierReport,
         };
 
-        let last = self.last.as_ref();
+        // Urgent actions are checked only once the node has stopped waiting, so that is news too.
+        let last = (self.last.as_ref())
+            .filter(|last| last.waiting == Waiting::No || self.waiting != Waiting::No);
         if step.is_quiet && last.is_some_and(|last| last.nodes[0].fields == fields) {
             return None;
         }

@@ -21,9 +21,8 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use modelfuzz_core::{Owner, ScopedTarget, Target};
-use modelfuzz_engine::directed::Direction;
 use modelfuzz_engine::execution::SetUpError;
-use modelfuzz_pipeline::{Settings, read_trace};
+use modelfuzz_pipeline::Settings;
 use serde::{Deserialize, Serialize};
 
 #[cfg(target_os = "linux")]
@@ -66,13 +65,14 @@ struct Parameters {
 
 impl Parameters {
     fn settings(&self, target: &dyn Target) -> Result<Settings, TestError> {
-        let trace = self.trace.as_ref().map(|path| read_trace(path.as_ref()));
         let mut settings = Settings::defaults(target);
-        settings.direction = Direction {
-            goal: self.goal.clone(),
-            trace: trace.transpose().map_err(TestError::Setup)?,
-            derives_goals: self.derives_goals,
-        };
+        settings.direction.goal.clone_from(&self.goal);
+        settings.direction.derives_goals = self.derives_goals;
+        if let Some(path) = &self.trace {
+            settings
+                .follow(target, path.as_ref())
+                .map_err(TestError::Setup)?;
+        }
         Ok(settings)
     }
 }

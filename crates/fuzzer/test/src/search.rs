@@ -29,6 +29,9 @@ pub fn run(
     let before = test.start.elapsed();
     let session = &mut Session::new(target, parameters.settings(target)?)?;
     helpers.note_set_up(test.start.elapsed() - before);
+    if parameters.expected.is_none() {
+        session.require_verdict()?;
+    }
 
     let corpus = match test.failures {
         Some(_) => corpus::replay_all(test, session, helpers)?,

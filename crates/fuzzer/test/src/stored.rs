@@ -233,6 +233,7 @@ fn apply_header(head: &ReproFile, options: &mut Options) -> Result<(), String> {
     for option in &head.options {
         match option.split_once('=') {
             Some(("--max-choices" | "--coverage", _)) => {}
+            Some(("--invariant", name)) => options.invariant = Some(name.to_owned()),
             Some(("--nodes", count)) => {
                 let invalid =
                     |_| format!("invalid value {count:?} for `--nodes`: expected a number");

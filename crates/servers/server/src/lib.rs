@@ -139,6 +139,7 @@ impl Target for Server {
             liveness: file.liveness(),
             unused: unused_choices(&file),
             has_generic_spec: file.check.spec.is_none(),
+            has_fault_budget: false,
             has_invariants: false,
             needs_new_threads: false,
             call_filter: None,

@@ -45,6 +45,19 @@ pub fn read(text: &str, spec: &Spec) -> Result<Vec<Values>, String> {
     states.into_iter().enumerate().map(number).collect()
 }
 
+/// Returns the name of the invariant that a trace violates, if it says so.
+pub fn violated_invariant(text: &str) -> Option<String> {
+    if text.trim_start().starts_with('{') {
+        let trace: Json = serde_json::from_str(text).ok()?;
+        return Some(trace["#meta"][itf::INVARIANT].as_str()?.to_owned());
+    }
+
+    text.lines().find_map(|line| {
+        let (start, name) = line.split_once(" is violated")?.0.rsplit_once(' ')?;
+        (start.ends_with("Invariant") || start.ends_with("invariant")).then(|| name.to_owned())
+    })
+}
+
 /// Returns the lines between each heading such as `State 2: <Vote line 6, ...>` and the next empty line. Only the
 /// first counterexample counts.
 fn printed_states(text: &str) -> Vec<String> {

@@ -67,6 +67,9 @@ pub fn trace_of(states: &[Vec<(String, Value)>], actions: &[String]) -> Json {
     trace
 }
 
+/// The key in a counterexample's `#meta` that names the violated invariant.
+pub const INVARIANT: &str = "invariant";
+
 /// The key of the message that [`cut`] returns.
 const CUT: &str = "cut";
 

@@ -63,6 +63,16 @@ impl SourceMap {
         FileId(self.files.len() as u32 - 1)
     }
 
+    /// Returns whether a module with this file's name was loaded, or a standard module in its place.
+    pub fn has_module(&self, file: &str) -> bool {
+        let wanted = Path::new(file).file_stem();
+        self.files.iter().any(|it| {
+            let path = it.path.to_string_lossy();
+            let path = Path::new(path.trim_suffix(STANDARD_MODULE));
+            path.file_stem() == wanted && path.extension().is_none_or(|end| end != "cfg")
+        })
+    }
+
     /// Returns the file with this index.
     pub fn file(&self, id: FileId) -> Option<&SourceFile> {
         self.files.get(id.0 as usize)

@@ -28,7 +28,7 @@ use modelfuzz_tla::diagnostic::Diagnostic;
 use crate::Ended;
 use crate::spec_source::{SpecSource, inputs};
 use monitor::Monitor;
-use output::{Report, Shown, with_loop};
+use output::{Report, Shown, with_verdict};
 use watchdog::Watchdog;
 
 /// The default length of random behaviours.
@@ -378,7 +378,7 @@ fn write_itf(
         .iter()
         .map(|name| name.as_str())
         .collect();
-    let trace = with_loop(
+    let trace = with_verdict(
         itf::trace(&names, path, &result.found.actions),
         &result.found.verdict,
     );

@@ -236,7 +236,7 @@ impl Report<'_> {
         } else {
             itf::trace_of(&self.shown.states, &found.actions)
         };
-        let counterexample = with_loop(counterexample, &found.verdict);
+        let counterexample = with_verdict(counterexample, &found.verdict);
 
         let object = json!({
             "schema": SCHEMA,
@@ -340,10 +340,13 @@ impl Report<'_> {
     }
 }
 
-/// Adds the index of the first state that is repeated forever, if any.
-pub(super) fn with_loop(mut trace: Json, verdict: &Verdict) -> Json {
-    if let (Json::Object(trace), Verdict::Liveness { repeats_from, .. }) = (&mut trace, verdict) {
-        trace.insert("loop".to_owned(), json!(repeats_from));
+/// Adds the name of the violated invariant, or the index of the first state that is repeated forever.
+pub(super) fn with_verdict(mut trace: Json, verdict: &Verdict) -> Json {
+    match verdict {
+        _ if trace.is_null() => {}
+        Verdict::Invariant { name, .. } => trace["#meta"][itf::INVARIANT] = json!(&**name),
+        Verdict::Liveness { repeats_from, .. } => trace["loop"] = json!(repeats_from),
+        _ => {}
     }
     trace
 }

@@ -163,6 +163,21 @@ impl StateFollower<'_> {
             return Err(failure);
         }
 
+        let mut context = self.matcher.context(self.stepper);
+        if let Some(variable) =
+            context.unnamed_variable(&seen.report.sent, history.belief.reported.hidden)
+        {
+            let name = &self.stepper.spec.variables()[variable];
+            return Err(Failure::from_setup_error(format!(
+                "a node sends a message that the spec keeps in `{name}`, which is not a message variable\n\
+                 help: {}, or skip such messages in `Node::spec_messages`",
+                (self.matcher.settings).advise(
+                    &format!(".message_variable(\"{name}\")"),
+                    &format!("--message-variable={name}")
+                )
+            )));
+        }
+
         if let Some(read) = mismatch.remote_read {
             failure = explainer.qualify(self, history, seen, failure, &read);
         }
@@ -523,6 +538,7 @@ impl StateFollower<'_> {
         let mut context = self.matcher.context(self.stepper);
         let vanished = context.vanished_fields(history, report, state);
         history.vanished.extend(vanished);
+        context.note_omitted_fields(report, state);
 
         // Nothing tells such a report's faults from its other steps.
         if report.trigger == Trigger::Unknown {

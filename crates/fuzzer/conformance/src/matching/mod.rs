@@ -12,7 +12,7 @@
 //! | --- | --- |
 //! | following an execution | `follower`, `history`, `goal`, `direct`, `search`, `stages`, `rating` |
 //! | the rule for states | `fields`, `compare`, `large_numbers`, `locks` |
-//! | the rule for sends | `network`, `omissions`, `outbox`, `resends`, `unsent` |
+//! | the rule for sends | `network`, `message_fields`, `omissions`, `outbox`, `resends`, `unsent` |
 //! | the rules for deliveries and losses | `deliveries`, `fate`, `at_once`, `handled`, `exceptions` |
 //! | the rules for faulty nodes and urgent actions | `faulty`, `urgent` |
 //! | choosing the steps to try | `actions`, `choices`, `locality`, `open_sets`, `requests`, `patterns`, `hints` |
@@ -76,6 +76,7 @@ mod limits;
 mod locality;
 mod locks;
 mod logs;
+mod message_fields;
 pub mod network;
 pub mod omissions;
 mod open_sets;
@@ -92,8 +93,8 @@ mod unsent;
 mod urgent;
 mod vanished;
 
-use std::cell::{Cell, RefCell};
-use std::collections::BTreeMap;
+use std::cell::{Cell, OnceCell, RefCell};
+use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use modelfuzz_bridge::node_value;
@@ -228,6 +229,12 @@ pub struct Matcher {
     pub relaxed: Vec<Action>,
     /// The records that actions add to the message variables, including the actions of faulty nodes.
     sent_records: Vec<SentRecord>,
+    /// Those that they add to other variables. Only mismatches need them.
+    other_records: OnceCell<Vec<SentRecord>>,
+    /// The kind and the number of fields of each message that `omitted_fields` covers.
+    examined_messages: RefCell<Vec<(String, usize)>>,
+    /// The fields of the spec's messages that the code's messages lack, such as `Vote.round`.
+    pub omitted_fields: RefCell<BTreeSet<String>>,
     /// The messages of faulty nodes in all executions, by their fingerprints.
     forgeries: RefCell<BTreeMap<u64, Forgery<Value>>>,
     /// The state functions that reports have named.
@@ -325,6 +332,9 @@ impl Matcher {
             fault_like: Vec::new(),
             relaxed: Vec::new(),
             sent_records: Vec::new(),
+            other_records: OnceCell::new(),
+            examined_messages: RefCell::default(),
+            omitted_fields: RefCell::default(),
             forgeries: RefCell::default(),
             operators: RefCell::default(),
             network,

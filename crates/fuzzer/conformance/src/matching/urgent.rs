@@ -178,7 +178,7 @@ impl Search<'_, '_> {
             "this urgent action is enabled at {}, where it\n{effects}",
             action.place(spec)
         );
-        let signature = failures::signature(format!("the code omits {name}"));
+        let signature = failures::omitted_action(name);
         let failure = Failure::new(signature, describe_trigger(self.goal.report), reason)
             .with_summary(&summary);
 

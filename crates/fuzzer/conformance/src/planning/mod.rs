@@ -93,7 +93,7 @@ impl Planner {
     ///
     /// # Errors
     ///
-    /// Fails if the spec has no such predicate, or cannot be simulated.
+    /// Fails if the spec has no such predicate, if that holds initially, or if the spec cannot be simulated.
     pub fn new(
         model: &mut Model,
         nodes: u8,
@@ -114,7 +114,27 @@ impl Planner {
         model
             .spec()
             .prepare(&mut planner.evaluator, actions, planner.predicate);
+
+        if let Some(name) = predicate
+            && planner.holds_initially(model)?
+        {
+            return Err(Failure::from_setup_error(format!(
+                "the goal `{name}` holds in the initial state, so reaching it proves nothing\n\
+                 help: if it is an invariant, name its negation instead"
+            )));
+        }
         Ok(planner)
+    }
+
+    /// Returns whether the user's goal holds in all initial states.
+    fn holds_initially(&mut self, model: &Model) -> Result<bool, Failure> {
+        for state in &model.stepper.initial {
+            let state = model.stepper.evaluator.export(*state);
+            if self.goals_in(model, &state, &|goal| goal == 0)?.is_empty() {
+                return Ok(false);
+            }
+        }
+        Ok(!model.stepper.initial.is_empty())
     }
 
     fn without_actions(model: &Model, nodes: u8) -> Planner {

@@ -9,7 +9,7 @@ mod stable_check;
 use std::path::Path;
 use std::time::Duration;
 
-pub use control::Control;
+pub use control::{Control, Controllable, WrongResult};
 pub use functions::{FunctionCoverage, Package};
 pub use output::log_template;
 pub use pending::{Pending, PendingLinks};
@@ -275,6 +275,11 @@ pub trait System {
         Vec::new()
     }
 
+    /// Returns the interface for negative controls, if the system has any.
+    fn controllable(&mut self) -> Option<&mut dyn Controllable> {
+        None
+    }
+
     /// Returns the processes of the system, if its nodes are processes.
     fn processes(&mut self) -> Option<&mut dyn Processes> {
         None
@@ -312,19 +317,6 @@ pub trait Processes {
     /// Lists what became of the obligations that need the whole execution, after it has passed.
     fn check_at_end(&mut self) -> Vec<(String, Checked)> {
         Vec::new()
-    }
-
-    /// Lists the negative controls that the setup's checks should notice. Those with the same name are
-    /// adjacent, and noticing one of them is enough.
-    fn controls(&self, has_stable_calls: bool) -> Vec<Control> {
-        let _ = has_stable_calls;
-        Vec::new()
-    }
-
-    /// Plants one of these controls in all executions after the next reset, or removes it together with
-    /// any setup error that it has caused.
-    fn set_control(&mut self, control: Option<Control>) {
-        unreachable!("the system does not offer {control:?}");
     }
 
     /// Restarts the servers so that they record which functions run.

@@ -7,6 +7,7 @@ mod required;
 mod stable_phase;
 #[cfg(test)]
 mod tests;
+mod unchecked;
 
 use std::fmt;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
@@ -14,6 +15,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 pub use crate::observer::{ApiVisit, ModelState, Observer, Visit};
 pub use stable_phase::ShortPhase;
 
+use crate::controls::Tampering;
 use crate::failure::{Failure, KnownFailures, wrong};
 use crate::observer::Steps;
 use crate::oracle::Oracles;
@@ -32,10 +34,10 @@ use modelfuzz_core::schedule::{Choice, ChoiceKind, Configuration, Schedule};
 use modelfuzz_core::state::FaultAction;
 use modelfuzz_core::system::{Applied, Moved, System};
 use modelfuzz_core::trace::{Event, Trace, Value};
-use modelfuzz_core::{Options, Owner, Profile, Runtime, Target, TargetError};
+use modelfuzz_core::{Options, Owner, Profile, Runtime, SpecFiles, Target, TargetError};
 use modelfuzz_history::{Explanation, History};
 use modelfuzz_mismatch::Mismatches;
-use modelfuzz_spec::LoadError;
+use modelfuzz_spec::{LoadError, Spec};
 use modelfuzz_tla::value::Symbol;
 pub(crate) use required::actions;
 use required::check_required;
@@ -161,6 +163,10 @@ pub struct Execution {
     /// The events so far, while a prefix runs.
     recorded: Option<Trace>,
     pub(crate) short_phase: Option<ShortPhase>,
+    /// Whether a livelock has been too long to confirm. Each further one would take as long.
+    has_undecided_livelock: bool,
+    /// The negative control that changes the events.
+    pub(crate) tampering: Option<Tampering>,
     /// Interrupts the stable phase when it returns true.
     pub(crate) must_stop: Option<Box<dyn Fn() -> bool>>,
     /// The number of choices applied so far, where each message of a delivery and each turn of an exchange counts.
@@ -203,6 +209,7 @@ impl Execution {
                 known,
             )
             .map_err(SetUpError::Spec)?;
+            check_modules(&files, model.spec())?;
             if let Some(ignored) = &profile.ignored_fields {
                 model.require_known_fields(ignored);
             }
@@ -252,6 +259,8 @@ impl Execution {
             counted_evaluations: 0,
             recorded: None,
             short_phase: None,
+            has_undecided_livelock: false,
+            tampering: None,
             must_stop: None,
             steps: 0,
             has_used_tcp: false,
@@ -657,6 +666,9 @@ impl Execution {
             if let Some((_, value)) = event.fields.last_mut() {
                 take_label(value);
             }
+            if (self.tampering.as_mut()).is_some_and(|it| !it.apply(&mut event)) {
+                continue;
+            }
             self.check_event(&event, observer)
                 .map_err(|failure| Failure {
                     node: event.node,
@@ -795,6 +807,21 @@ fn can_redeliver(profile: &Profile, model: Option<&Model>) -> bool {
         faults.extend(FaultAction::from_name(&definition.name));
     }
     !faults.contains(&FaultAction::Loss) && !faults.contains(&FaultAction::Duplication)
+}
+
+/// Rejects a module that the user has listed in vain, such as a mapping module that is not the root.
+fn check_modules(files: &SpecFiles, spec: &Spec) -> Result<(), SetUpError> {
+    match files
+        .listed_modules()
+        .find(|it| !spec.sources().has_module(it))
+    {
+        Some(module) => Err(SetUpError::Options(format!(
+            "the spec lists {module}, but its root module {} does not extend or instantiate it, so it is never loaded\n\
+             help: if {module} builds on the others, list it first; otherwise remove it",
+            files.root
+        ))),
+        None => Ok(()),
+    }
 }
 
 /// Rejects a selection of oracles that would check nothing for a target.

@@ -214,7 +214,7 @@ impl Search {
 
     /// Makes the verdict depend on the system's negative controls, if it has any, and adds their stage.
     pub fn add_controls(&mut self, runner: &mut Runner<'_>, totals: &mut Totals) {
-        if let Some(controls) = Controls::new(runner, totals) {
+        if let Some(controls) = Controls::new(runner.execution_mut(), totals) {
             self.add_stage(controls, Payer::Nobody);
         }
     }

@@ -2,9 +2,9 @@
 
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::{Choice, Rng, Schedule};
-use modelfuzz_core::system::Control;
 
 use super::stable_share::Due;
+use crate::controls::Trial;
 
 /// How a plan runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -20,7 +20,7 @@ pub(super) enum Mode {
     /// Like a stored schedule, because the directed search has reached a goal with it.
     Arrival,
     /// With a planted defect, which some check must notice.
-    Control(Control),
+    Control(Trial),
 }
 
 /// The next schedule. Its length is known, but the execution makes most of its choices.

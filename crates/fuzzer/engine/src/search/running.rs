@@ -3,14 +3,13 @@
 use modelfuzz_core::Target;
 use modelfuzz_core::schedule::{Configuration, Schedule};
 use modelfuzz_core::search::Mix;
-use modelfuzz_core::system::Control;
 
 use super::feedback::{Run, Tail};
 use super::plan::{Mode, Plan};
 use super::releases::Releases;
 use super::stages::{Payer, Ran};
 use super::{Receipt, Recorder, Request, Search};
-use crate::controls::{self, Attempt};
+use crate::controls::{self, Attempt, Trial};
 use crate::directed::Director;
 use crate::execution::{Execution, Observer, SetUpError, ShortPhase};
 use crate::failure::Failure;
@@ -134,8 +133,8 @@ impl Search {
         };
 
         self.feedback.seen.begin();
-        if let Mode::Control(control) = plan.mode {
-            return run_control(runner, totals, control, plan);
+        if let Mode::Control(trial) = plan.mode {
+            return run_control(runner, totals, trial, plan);
         }
 
         let configuration = Configuration::of(&plan.schedule.0);
@@ -330,13 +329,14 @@ impl Search {
 fn run_control(
     runner: &mut Runner<'_>,
     totals: &mut Totals,
-    control: Control,
+    trial: Trial,
     plan: &mut Plan,
 ) -> Result<Option<Failure>, SetUpError> {
-    match controls::attempt(runner, control, &plan.schedule)? {
-        Attempt::Noticed(_) => totals.record_control(control.name(), &plan.schedule.0),
+    let name = trial.control.name(runner.execution().operations());
+    match controls::attempt(runner, trial, &plan.schedule)? {
+        Attempt::Noticed(_) => totals.record_control(&name, &plan.schedule.0),
         Attempt::Missed => {}
-        Attempt::Broken(error) => totals.record_broken_control(control.name(), error),
+        Attempt::Broken(error) => totals.record_broken_control(&name, error),
         Attempt::Failed(schedule, failure) => {
             plan.schedule = schedule;
             return Ok(Some(*failure));

@@ -167,11 +167,13 @@ impl CallCounts {
         self.open.insert(call_number(event), position);
     }
 
-    /// Notes that an open call is about to return a result that could be wrong.
-    pub fn add_result(&mut self, event: &Event) {
-        if let Some(position) = self.open.get(&call_number(event)) {
-            self.operations[*position].has_result = true;
-        }
+    /// Notes that an open call is about to return a result that could be wrong. Returns the bit of its operation.
+    pub fn add_result(&mut self, event: &Event) -> u64 {
+        let Some(&position) = self.open.get(&call_number(event)) else {
+            return 0;
+        };
+        self.operations[position].has_result = true;
+        1_u64.unbounded_shl(position as u32)
     }
 
     /// Lists the operations that have returned such a result.

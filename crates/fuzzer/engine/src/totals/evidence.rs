@@ -1,12 +1,13 @@
 //! Records what each execution has shown about the engine's obligations.
 
-use modelfuzz_conformance::{Model, PropertyKind, PropertyStatus};
+use modelfuzz_conformance::{Model, PropertyKind, PropertyStatus, action_of};
 use modelfuzz_core::Runtime;
 use modelfuzz_core::assertion::{Assertion, Claim};
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::obligation::Checked;
-use modelfuzz_core::schedule::{Choice, Configuration};
+use modelfuzz_core::schedule::{Choice, ChoiceKind, Configuration};
 use modelfuzz_core::state::{StateReport, Trigger};
+use modelfuzz_core::system::Control;
 use modelfuzz_core::trace::Value;
 use modelfuzz_history::Outcome;
 
@@ -15,16 +16,17 @@ use super::faults::Happened;
 use crate::execution::{CallCheck, Execution};
 use crate::observer::Observer;
 use crate::verdict::obligations::{
-    self, ACTIVITY, API, ASSERTION_PREFIX, CALLS, CONFORMANCE, EXECUTIONS, READ_AFTER_WRITE,
-    STATE_PREFIX, STEP, with_value,
+    self, API, ASSERTION_PREFIX, CALLS, CONFORMANCE, EXECUTIONS, READ_AFTER_WRITE, STATE_PREFIX,
+    STEP, with_value,
 };
 
 /// What the current execution has done.
 #[derive(Debug, Default)]
 pub(super) struct Current {
     pub has_choice: bool,
-    /// Whether a node has received a message or reported something by itself.
-    pub has_activity: bool,
+    pub has_delivered: bool,
+    /// Whether a library's node has written to its disk, or has a directory.
+    pub has_stored: bool,
     /// Whether a step other than a fault was taken. Faults happen even if the nodes report nothing.
     pub has_step: bool,
     /// A bit for each node that has reported its state.
@@ -38,8 +40,9 @@ pub(super) struct Current {
     pub faults: Happened,
     pub has_call: bool,
     pub has_success: bool,
-    /// Whether a call has returned more than an acknowledgement.
+    /// Whether a call has returned more than an acknowledgement, and a bit for the operation of each such call in the schedule.
     pub has_result: bool,
+    pub results: u64,
     pub has_finished_stable_phase: bool,
     /// What became of each obligation, if it must also count for the values of the settings.
     pub outcomes: Vec<(String, Checked)>,
@@ -80,16 +83,16 @@ impl Totals {
             self.ledger.declare(obligations::of_calls());
         }
         self.record_if(CALLS, self.current.has_success);
-        let has_inferred_step = self.has_model && self.current.has_step;
-        self.record_if(ACTIVITY, self.current.has_activity || has_inferred_step);
         self.record_if(STEP, self.checks_spec && self.current.has_step);
 
         if let Some(model) = execution.model().filter(|_| self.checks_spec) {
             self.record_state_reports(model, execution);
         }
 
-        for kind in std::mem::take(&mut self.current.faults.kinds) {
-            self.checked(&obligations::fault(self.faults.word(kind)), &Checked::Held);
+        for kind in self.current.faults.kinds.clone() {
+            let name = obligations::fault(self.faults.word(kind));
+            let is_controlled = matches!(kind, ChoiceKind::Fault(_)) && Control::is_name(&name);
+            self.record_if(&name, !is_controlled);
         }
         for (obligation, has_held) in execution.system().obligations(execution.profile()) {
             let name = self.ledger.declare(obligation).obligation.name.clone();
@@ -198,6 +201,27 @@ impl Totals {
             Checked::Skipped("the spec took no step other than a fault".into())
         } else {
             Checked::Held
+        }
+    }
+
+    /// Returns whether the last execution has used what a library's control takes away.
+    pub(crate) fn suits(&self, control: Control) -> bool {
+        let has_fault = |word| {
+            let mut kinds = self.current.faults.kinds.iter();
+            kinds.any(|kind| self.faults.word(*kind) == word)
+        };
+
+        match control {
+            Control::NoDeliveries => self.current.has_delivered,
+            Control::NoForgeries => has_fault("forge"),
+            Control::NoEquivocation => has_fault("twin"),
+            Control::WrongResult(at, _) => {
+                self.current.results & 1_u64.unbounded_shl(at as u32) != 0
+            }
+            Control::WithheldStep => self.last_taken.iter().any(|(action, last)| {
+                *last == self.ledger.executions && self.matching.urgent.contains(&action_of(action))
+            }),
+            _ => self.current.has_stored || self.needs_disks && self.current.has_result,
         }
     }
 

@@ -1,11 +1,11 @@
 //! The evidence that each enabled fault has happened, and that each node has come back after a crash.
 
 use modelfuzz_core::node::NodeId;
-use modelfuzz_core::obligation::Need::{Eventually, Optional};
+use modelfuzz_core::obligation::Need::{Eventually, Impossible, Optional};
 use modelfuzz_core::obligation::Obligation;
 use modelfuzz_core::schedule::fault::{Fault, FaultTable, Number, Role};
 use modelfuzz_core::schedule::{Choice, ChoiceKind, NodeRef, Unsynced};
-use modelfuzz_core::system::Status;
+use modelfuzz_core::system::{Control, Status};
 use modelfuzz_core::{Profile, Runtime};
 
 use crate::execution::Execution;
@@ -50,6 +50,7 @@ impl Cause {
                         && execution.runtime != Runtime::Processes;
                     is_drawn(position, faults, profile)
                         && !needs_files
+                        && !Control::is_name(&fault(row.word))
                         && (!needs_link || execution.nodes() > 1)
                 }
                 _ => false,
@@ -99,16 +100,21 @@ fn of_minority(execution: &Execution) -> Obligation {
         obligation.need = Optional;
     }
     let has_outages = crashes(profile) || !profile.not_drawn().contains(&ChoiceKind::Partition);
-    obligation
+    obligation = obligation
         .blocked_if(!has_outages, "no enabled fault takes a node away")
         .blocked_if(
             !execution.has_goal_in_outage(),
             "no stable call or property must hold while a minority is away",
-        )
+        );
+
+    if obligation.obstacle.is_some() && obligation.need != Optional {
+        obligation.need = Impossible;
+    }
+    obligation
 }
 
 /// Returns whether schedulers draw some kind of crash.
-fn crashes(profile: &Profile) -> bool {
+pub(crate) fn crashes(profile: &Profile) -> bool {
     let (node, unsynced) = (NodeRef(0), Unsynced::Lost);
     let crash = profile.disabled.replace(Choice::Crash { node, unsynced });
     crash.is_some() && !profile.unused.contains(&ChoiceKind::Crash)

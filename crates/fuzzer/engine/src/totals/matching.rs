@@ -27,6 +27,11 @@ impl Totals {
             self.reached.uncompared = Some(uncompared.into_iter().map(str::to_owned).collect());
             self.learn_actions(matcher);
         }
+        for field in matcher.omitted_fields.borrow().iter() {
+            if !self.reached.omitted_fields.contains(field) {
+                self.reached.omitted_fields.insert(field.clone());
+            }
+        }
         self.reached.has_unchecked_results |= self.current.has_result && execution.calls.is_none();
 
         self.record_messages(
@@ -134,8 +139,7 @@ fn undeclared_fault(action: &str) -> Obligation {
     );
 
     let name = format!("{CONFORMANCE}/fault-action/{action}");
-    let claim = "the spec takes faults only when they happen";
-    Obligation::new(name, Need::Eventually, claim, &help).blocked_if(true, &obstacle)
+    Obligation::mistake(name, &obstacle, &help)
 }
 
 fn vanished_field(field: &str) -> Obligation {
@@ -154,6 +158,6 @@ fn vanished_field(field: &str) -> Obligation {
 }
 
 /// Returns whether a call's result could be wrong, unlike `()`.
-pub(super) fn is_informative(result: &Value) -> bool {
+pub(crate) fn is_informative(result: &Value) -> bool {
     *result != Value::NIL && !matches!(result, Value::Seq(items) if items.is_empty())
 }

@@ -21,13 +21,14 @@ use modelfuzz_core::obligation::{Checked, Obligation};
 use modelfuzz_core::oracle::OracleKind;
 use modelfuzz_core::schedule::Choice;
 use modelfuzz_core::schedule::fault::FaultTable;
-use modelfuzz_core::state::{Matching, STATE_EVENT};
+use modelfuzz_core::state::Matching;
 use modelfuzz_core::system::{Applied, CHECKED};
-use modelfuzz_core::trace::{Event, OBSERVATION, SIMULATOR_EVENTS};
+use modelfuzz_core::trace::{Event, OBSERVATION};
 use modelfuzz_core::{Disabled, Options};
 use modelfuzz_tla::State;
 use modelfuzz_tla::hash::Map;
 
+use crate::controls;
 use crate::execution::Execution;
 use crate::failure::{Failure, KnownFailures, LIVENESS};
 use crate::observer::{Observer, Visit};
@@ -39,7 +40,8 @@ use sample::Sample;
 use settings::Settings;
 
 pub use calls::OperationTotals;
-pub(crate) use faults::Cause;
+pub(crate) use faults::{Cause, crashes};
+pub(crate) use matching::is_informative;
 pub use reached::Reached;
 pub use subtotals::Subtotals;
 
@@ -63,6 +65,8 @@ pub struct Totals {
     checks_spec: bool,
     matching: Matching,
     has_model: bool,
+    /// Whether results must survive a crash of all nodes, even if these never use their disks.
+    needs_disks: bool,
     /// Whether any execution has delivered a message.
     pub(crate) has_delivered: bool,
     calls: CallCounts,
@@ -105,6 +109,7 @@ impl Totals {
             checks_spec: options.oracles.has(OracleKind::Conformance),
             matching: profile.matching.clone(),
             has_model: execution.model().is_some(),
+            needs_disks: controls::needs_disks(execution),
             has_delivered: false,
             calls: CallCounts::new(execution, options),
             separating_argument: None,
@@ -171,6 +176,9 @@ impl Totals {
                 self.matches[index] += 1;
             }
         }
+
+        let system = execution.system_mut().controllable();
+        self.current.has_stored = system.is_some_and(|it| it.stored() > 0);
 
         if self.separating_argument.is_none() {
             self.separating_argument = execution.separating_argument().map(str::to_owned);
@@ -354,7 +362,7 @@ impl Observer for Totals {
 
         if let Applied::Done(choice) = applied {
             if let Choice::Deliver { .. } | Choice::Exchange { .. } = choice {
-                (self.current.has_activity, self.has_delivered) = (true, true);
+                (self.current.has_delivered, self.has_delivered) = (true, true);
             }
             self.current.faults.add(*choice, self.faults);
         }
@@ -369,6 +377,8 @@ impl Observer for Totals {
             if obligation.starts_with(obligations::EXPECTED_ERROR_PREFIX) {
                 self.ledger
                     .declare(obligations::of_expected_error(obligation));
+            } else if obligation == obligations::LIVELOCK {
+                self.ledger.declare(obligations::of_livelock());
             }
             self.ledger.record(obligation, checked);
 
@@ -396,27 +406,19 @@ impl Observer for Totals {
             Some(name) => {
                 if name == "Returned" {
                     self.current.has_success = true;
-                    if event.field("result").is_some_and(matching::is_informative) {
+                    if event.field("result").is_some_and(is_informative) {
                         self.current.has_result = true;
-                        self.calls.add_result(event);
+                        self.current.results |= self.calls.add_result(event);
                     }
                 }
                 self.calls.add_outcome(name, event);
-                match Assertion::from_event(event) {
-                    Some(assertion) => self.record_assertion(&assertion),
-                    // The cluster reports states and faults even if the nodes do nothing.
-                    None => self.current.has_activity |= event.name != STATE_EVENT,
+                if let Some(assertion) = Assertion::from_event(event) {
+                    self.record_assertion(&assertion);
                 }
             }
-            None => {
-                self.current.has_activity =
-                    self.current.has_activity || !SIMULATOR_EVENTS.contains(&&*event.name);
-
-                // With a spec, an event counts only if the spec accepts the event.
-                if !self.has_model {
-                    self.add_step(&event.name);
-                }
-            }
+            // With a spec, an event counts only if the spec accepts the event.
+            None if self.has_model => {}
+            None => self.add_step(&event.name),
         }
     }
 

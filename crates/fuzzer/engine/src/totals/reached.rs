@@ -20,6 +20,9 @@ pub struct Reached {
     pub exceptions: BTreeSet<String>,
     /// The variables that no state report was compared with, or `None` without state reports.
     pub uncompared: Option<Vec<String>>,
+    /// The fields of the spec's messages that the code's messages lack.
+    #[serde(default)]
+    pub omitted_fields: BTreeSet<String>,
     /// Whether a system that reports its state has returned results that no API spec checks.
     pub has_unchecked_results: bool,
     /// Whether to hide the actions because the user did not write the spec.
@@ -46,6 +49,7 @@ impl Reached {
         self.inferable.extend(other.inferable);
         self.fault_actions.extend(other.fault_actions);
         self.exceptions.extend(other.exceptions);
+        self.omitted_fields.extend(other.omitted_fields);
         self.has_unchecked_results |= other.has_unchecked_results;
 
         match (&mut self.uncompared, other.uncompared) {
@@ -124,6 +128,13 @@ impl Reached {
     /// Returns lines on the results and the declarations, if the system reports its state.
     pub fn matching_notes(&self) -> Vec<String> {
         let mut lines = Vec::new();
+        if !self.omitted_fields.is_empty() {
+            let names = Vec::from_iter(self.omitted_fields.iter().map(String::as_str));
+            lines.push(format!(
+                "message fields that no node reports: {}",
+                names.join(", ")
+            ));
+        }
         if self.has_unchecked_results {
             let help = "report them as state, or add an API spec";
             lines.push(format!(

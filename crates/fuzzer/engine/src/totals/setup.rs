@@ -1,18 +1,18 @@
 //! Derives the obligations from a setup. Servers add those of their own checks in their profile.
 
 use modelfuzz_conformance::PropertyStatus;
+use modelfuzz_core::Options;
 use modelfuzz_core::assertion::Claim;
 use modelfuzz_core::obligation::Need::{Eventually, Optional, Soon};
 use modelfuzz_core::obligation::Obligation;
 use modelfuzz_core::oracle::{OracleKind, Selection};
-use modelfuzz_core::{Options, Runtime};
 
 use super::Cause;
 use crate::execution::Execution;
 use crate::failure::LIVENESS;
 use crate::verdict::obligations::{
-    ACTIVITY, API, CONFORMANCE, EXECUTIONS, READ_AFTER_WRITE, STEP, of_assertion, of_calls,
-    property, requirement, setting, size, stable_call,
+    API, CONFORMANCE, EXECUTIONS, READ_AFTER_WRITE, STEP, of_assertion, of_calls, property,
+    requirement, setting, size, stable_call,
 };
 
 /// Lists everything that is known to need checking before the first execution.
@@ -39,11 +39,6 @@ fn of_system(options: &Options, execution: &Execution) -> Vec<Obligation> {
     let help = "narrow the known failures, or disable the fault or operation that causes them";
     let mut all = vec![Obligation::new(EXECUTIONS, Soon, claim, help)];
 
-    if execution.nodes() > 1 && execution.runtime != Runtime::Processes {
-        let claim = "a node receives a message or reports an event";
-        let help = "call your code from the adapter, and pass its messages to modelfuzz";
-        all.push(Obligation::new(ACTIVITY, Soon, claim, help));
-    }
     if !profile.operations.is_empty() {
         all.push(of_calls());
     }

@@ -10,10 +10,11 @@ use std::collections::BTreeMap;
 
 use modelfuzz_conformance::failures::UNDECIDED_PREFIX;
 use modelfuzz_core::obligation::Need;
+use modelfuzz_core::system::Control;
 
 use super::obligations::{
-    ACTIVITY, ASSERTION_PREFIX, CALLS, CONFORMANCE, CONTROL, EXECUTIONS, GOAL_PREFIX, STATE_PREFIX,
-    check_of,
+    ACTIVITY, ASSERTION_PREFIX, CALLS, CONFORMANCE, EXECUTIONS, GOAL_PREFIX, LIVELOCK,
+    STATE_PREFIX, check_of,
 };
 use super::{Ledger, Scope, Tally, Verdict};
 use crate::failure::Signature;
@@ -30,6 +31,20 @@ const SHORTER_SCHEDULES: &str =
 const WAIVER_NOTE: &str = "note: to accept a gap, waive it: see docs/guides/verdicts.md\n";
 
 impl Ledger {
+    /// Describes the first mistake in the setup that is not waived, if any.
+    pub fn mistake(&self) -> Option<String> {
+        let mut tallies = self.tallies.values();
+        let tally =
+            tallies.find(|it| it.obligation.need == Need::Impossible && it.waiver.is_none())?;
+
+        Some(format!(
+            "{}\nhelp: {}\nnote: if this is intended, waive `{}`: see docs/guides/verdicts.md",
+            self.evidence(tally),
+            tally.obligation.help,
+            plain(&tally.obligation.name)
+        ))
+    }
+
     /// Explains why a command without failures has the verdict "unknown", in whole lines. Returns
     /// `None` if it passes.
     pub fn unknown(&self, scope: Scope) -> Option<String> {
@@ -41,7 +56,9 @@ impl Ledger {
         // Each of these explains most other gaps.
         let is_root = |gap: &&Tally| match &*gap.obligation.name {
             EXECUTIONS => gap.skipped > 0,
-            name => name == CALLS || name == ACTIVITY || name.starts_with(UNDECIDED_PREFIX),
+            name => {
+                [CALLS, ACTIVITY, LIVELOCK].contains(&name) || name.starts_with(UNDECIDED_PREFIX)
+            }
         };
         if gaps.iter().any(is_root) {
             gaps.retain(is_root);
@@ -179,7 +196,7 @@ impl Ledger {
         // A control runs only until it is noticed.
         let (controls, others): (Vec<&Tally>, Vec<&Tally>) = held
             .iter()
-            .partition(|it| it.obligation.name.starts_with(CONTROL));
+            .partition(|it| Control::is_name(&it.obligation.name));
         let rarest = others.iter().min_by_key(|it| it.held)?;
 
         let mut text = format!("evidence for {} obligations", held.len());
@@ -230,7 +247,7 @@ impl Ledger {
             // Not every command runs the negative controls, and a message has no obligation until it is sent.
             let is_early =
                 self.executions < MIN_EXECUTIONS && waiver.pattern.starts_with(CONFORMANCE);
-            if !waiver.pattern.starts_with(CONTROL)
+            if !Control::is_name(&waiver.pattern)
                 && !is_early
                 && !self.tallies.keys().any(|name| waiver.covers(name))
             {

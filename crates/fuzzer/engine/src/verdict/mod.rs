@@ -93,7 +93,7 @@ impl Tally {
     fn is_beyond_setup(&self, executions: u64) -> bool {
         let enough = match self.obligation.need {
             Need::Always | Need::Soon => SOON,
-            Need::Eventually | Need::Optional => EVENTUALLY,
+            Need::Eventually | Need::Optional | Need::Impossible => EVENTUALLY,
         };
         self.obligation.obstacle.is_some() || self.undecided > 0 || executions >= enough
     }
@@ -238,6 +238,7 @@ enum NeedNames {
     Soon,
     Eventually,
     Optional,
+    Impossible,
 }
 
 /// Rejects a waiver that gives no reason.

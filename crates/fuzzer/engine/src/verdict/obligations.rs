@@ -18,7 +18,7 @@ pub(crate) const API: &str = "api";
 pub(crate) const READ_AFTER_WRITE: &str = "api/read-after-write";
 pub(crate) const MINORITY: &str = "minority";
 const LEAKS: &str = "leaks";
-pub(crate) const CONTROL: &str = "control";
+pub(crate) const LIVELOCK: &str = "liveness/livelock";
 pub(crate) const REQUIREMENT_PREFIX: &str = "require/";
 pub(crate) const GOAL_PREFIX: &str = "goal/";
 pub(crate) const ASSERTION_PREFIX: &str = "assertion/";
@@ -101,21 +101,33 @@ pub(crate) fn of_calls() -> Obligation {
     Obligation::new(CALLS, Soon, "a call succeeds", help)
 }
 
-/// Returns the obligation of an operation that returns results, in a simulation without any spec.
+/// Returns the mistake of an operation that returns results, in a simulation without any spec.
 pub(crate) fn of_results(operation: &str) -> Obligation {
     let help = "add an API spec with `.api(...)`, or return `()`";
-    let name = format!("results/{operation}");
-    Obligation::new(name, Eventually, "a result is checked", help).blocked_if(
-        true,
-        &format!("nothing checks the results of `{operation}`"),
+    let problem = format!("nothing checks the results of `{operation}`");
+    Obligation::mistake(format!("results/{operation}"), &problem, help)
+}
+
+/// Returns the mistake of nodes that report their state, in a simulation without a spec.
+pub(crate) fn of_unread_state() -> Obligation {
+    let help = "add the spec with `.spec(...)`, or report no state";
+    Obligation::mistake(
+        "state",
+        "the nodes report their state, but there is no spec",
+        help,
     )
 }
 
-/// Returns the obligation of nodes that report their state, in a simulation without a spec.
-pub(crate) fn of_unread_state() -> Obligation {
-    let help = "add the spec with `.spec(...)`, or report no state";
-    Obligation::new("state", Eventually, "the state is checked", help)
-        .blocked_if(true, "the nodes report their state, but there is no spec")
+/// Returns the obligation that arises when a livelock takes too long to confirm.
+pub(crate) fn of_livelock() -> Obligation {
+    let help = "if these messages make progress, show that in `Node::describe`; otherwise, lower `.stable_rounds` \
+                or the number of nodes to get the failure";
+    Obligation::new(
+        LIVELOCK,
+        Always,
+        "an exchange of messages is no livelock",
+        help,
+    )
 }
 
 /// Returns a node's obligation in a system whose nodes report their state.

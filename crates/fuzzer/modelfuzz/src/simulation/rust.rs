@@ -229,6 +229,7 @@ impl<N: Node + 'static> Nodes for RustNodes<N> {
             unused,
             needs_new_threads: self.needs_new_threads,
             has_invariants: self.checks.has_invariants(),
+            has_fault_budget: self.faults.budget.is_some(),
             call_filter: Some("Node::accepts_call"),
             ..Profile::default()
         })

@@ -6,7 +6,9 @@ use std::time::Duration;
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::obligation::Obligation;
 use modelfuzz_core::schedule::{Choice, Configuration};
-use modelfuzz_core::system::{Applied, Movement, PendingLinks, Processes, Status, System};
+use modelfuzz_core::system::{
+    Applied, Control, Controllable, Movement, PendingLinks, Processes, Status, System,
+};
 use modelfuzz_core::trace::Trace;
 use modelfuzz_core::{CheckError, Options, Profile, TargetError, TargetOption};
 
@@ -25,6 +27,7 @@ pub(super) struct Varying {
     is_at_start: bool,
     watches_messages: bool,
     keeps_past_messages: bool,
+    control: Option<Control>,
     /// Why the nodes failed to start with a configuration.
     error: Option<String>,
 }
@@ -48,6 +51,7 @@ impl Varying {
             is_at_start: true,
             watches_messages: false,
             keeps_past_messages: false,
+            control: None,
             error: None,
         })
     }
@@ -78,6 +82,7 @@ impl Varying {
         let system = self.system.insert(system);
         system.watch_messages(self.watches_messages);
         system.keep_past_messages(self.keeps_past_messages);
+        self.set_control(self.control);
     }
 
     fn get(&self) -> &dyn System {
@@ -86,6 +91,25 @@ impl Varying {
 
     fn get_mut(&mut self) -> &mut dyn System {
         self.system.as_deref_mut().expect("the nodes have started")
+    }
+}
+
+impl Controllable for Varying {
+    fn controls(&mut self, has_stable_calls: bool) -> Vec<Control> {
+        let system = self.get_mut().controllable();
+        system.map_or_else(Vec::new, |it| it.controls(has_stable_calls))
+    }
+
+    fn set_control(&mut self, control: Option<Control>) {
+        self.control = control;
+        if let Some(system) = self.system.as_mut().and_then(|it| it.controllable()) {
+            system.set_control(control);
+        }
+    }
+
+    fn stored(&mut self) -> u64 {
+        let system = self.system.as_mut().and_then(|it| it.controllable());
+        system.map_or(0, Controllable::stored)
     }
 }
 
@@ -200,6 +224,10 @@ impl System for Varying {
 
     fn pending(&self, links: &mut PendingLinks) {
         self.get().pending(links);
+    }
+
+    fn controllable(&mut self) -> Option<&mut dyn Controllable> {
+        Some(self)
     }
 
     fn take_movements(&mut self) -> Vec<Movement> {

@@ -316,10 +316,19 @@ impl AsyncNode {
             can_duplicate: Self::can_duplicate,
             is_tcp: |message| matches!(message, Message::Packet(Packet::Tcp(_))),
             is_transfer: |message| matches!(message, Message::Packet(Packet::Tcp(it)) if it.is_transfer()),
+            ignore: Self::ignore,
             lost: Self::lost,
             peer_restarts: Self::peer_restarts,
             network_changed: Self::network_changed,
             ..Hooks::default()
+        }
+    }
+
+    /// The kernel still opens and refuses connections, and the tasks run as after any input.
+    fn ignore(&mut self, from: NodeId, message: Message, cx: &mut Context<'_, Self>) {
+        match &message {
+            Message::Packet(Packet::Tcp(it)) if !it.has_data() => self.receive(from, message, cx),
+            _ => self.step(cx),
         }
     }
 
@@ -394,7 +403,6 @@ impl Node for AsyncNode {
     fn call(&mut self, request: Request, cx: &mut Context<'_, Self>) -> Result<(), AdapterError> {
         let handle = Rc::clone(self.handle().expect("the node has accepted the call"));
         let number = request.number();
-        environment::begin_call();
         let call = self.functions.operations.borrow()[request.name()](handle, request);
 
         let outcomes = Rc::clone(&self.outcomes);

@@ -8,7 +8,9 @@ use std::time::Duration;
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::obligation::Obligation;
 use modelfuzz_core::schedule::{Choice, Configuration};
-use modelfuzz_core::system::{Applied, Movement, PendingLinks, Processes, Status, System};
+use modelfuzz_core::system::{
+    Applied, Controllable, Movement, PendingLinks, Processes, Status, System,
+};
 use modelfuzz_core::trace::Trace;
 use modelfuzz_core::{CheckError, Profile, SpecFiles, TargetError};
 use tracing::dispatcher::{Dispatch, with_default};
@@ -155,6 +157,10 @@ impl System for Traced {
 
     fn pending(&self, links: &mut PendingLinks) {
         self.system.pending(links);
+    }
+
+    fn controllable(&mut self) -> Option<&mut dyn Controllable> {
+        self.system.controllable()
     }
 
     fn take_movements(&mut self) -> Vec<Movement> {

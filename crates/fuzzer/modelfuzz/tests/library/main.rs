@@ -5,6 +5,7 @@
 
 mod aborts;
 mod connections;
+mod controls;
 mod corpus;
 mod determinism;
 mod diagnosis;

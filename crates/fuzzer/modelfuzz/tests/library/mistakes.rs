@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::io::Write;
 use std::rc::Rc;
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use modelfuzz::{
     AdapterError, ChoiceKind, Context, Event, Links, Node, NodeId, Operation, Request, Simulation,
@@ -50,10 +50,11 @@ macro_rules! pinger {
             fn receive(&mut self, _: NodeId, (): (), _: &mut Context<'_, Self>) {}
             $($item)*
         }
-        Simulation::new("pinger", |cx| {
+        let start = |cx: &mut Context<'_, Pinger>| {
             ping(cx);
             Pinger
-        })
+        };
+        Simulation::new("pinger", start).waive("activity", "Pings have no effect.")
     }};
 }
 
@@ -62,7 +63,7 @@ fn a_handler_that_cannot_run_is_named_and_not_blamed() {
     check(pinger! {}, "pass");
     check(
         pinger! { fn tick(&mut self, _: &mut Context<'_, Self>) { panic!("tick") } },
-        "this setup does not check `handler/tick`",
+        "waive `handler/tick`",
     );
     check(
         pinger! { fn connected(&mut self, _: NodeId, _: &mut Context<'_, Self>) {} },
@@ -199,6 +200,55 @@ fn results_and_states_need_a_spec() {
         reporter,
         "the nodes report their state, but there is no spec",
     );
+}
+
+#[test]
+fn a_mistake_stops_the_search_at_once() {
+    let simulation = pinger! { fn connected(&mut self, _: NodeId, _: &mut Context<'_, Self>) {} };
+    let directory = tempfile::tempdir().expect("there is space");
+    let result = modelfuzz::test(&simulation)
+        .failures(directory.path())
+        .runs(u64::MAX)
+        .try_run();
+    assert!(
+        matches!(&result, Err(TestError::Setup(it)) if it.contains("waive `handler/connected`")),
+        "{result:?}"
+    );
+}
+
+#[test]
+fn a_module_that_is_never_loaded_is_refused() {
+    let with_root = |root| {
+        let modules = [
+            (
+                "M.tla",
+                "---- MODULE M ----\nEXTENDS Naturals\nVARIABLE x\nInit == x = 0\nNext == x' = x\n====",
+            ),
+            ("Checks.tla", "---- MODULE Checks ----\nEXTENDS M\n===="),
+        ];
+        let files = SpecFiles::new(modules, root, ("Checks.cfg", "INIT Init NEXT Next"));
+        verdict(&pinger! {}.spec(files), 1)
+    };
+    assert!(with_root("M.tla").starts_with("the spec lists Checks.tla, but its root module M.tla"));
+    assert!(!with_root("Checks.tla").contains("never loaded"));
+}
+
+#[test]
+fn successive_calls_read_different_times() {
+    struct Stamped(Option<SystemTime>);
+    impl Node for Stamped {
+        type Message = ();
+        fn receive(&mut self, _: NodeId, (): (), _: &mut Context<'_, Self>) {}
+        fn call(&mut self, call: Request, cx: &mut Context<'_, Self>) -> Result<(), AdapterError> {
+            #[expect(clippy::disallowed_methods, reason = "the clock is simulated")]
+            let now = Some(SystemTime::now());
+            assert!(now > std::mem::replace(&mut self.0, now));
+            cx.succeed(call.number(), ());
+            Ok(())
+        }
+    }
+    let simulation = Simulation::new("stamped", |_| Stamped(None)).nodes(1);
+    check(simulation.operation(Operation::write()), "pass");
 }
 
 #[test]

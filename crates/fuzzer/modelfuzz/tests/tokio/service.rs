@@ -68,6 +68,38 @@ fn the_service_passes_without_crashes() {
 }
 
 #[test]
+fn requests_must_cross_the_network() {
+    let with_server = |server: &'static str| {
+        let start = async |_| {
+            let listener = TcpListener::bind("0.0.0.0:7000").await?;
+            tokio::spawn(async move {
+                while let Ok((mut stream, _)) = listener.accept().await {
+                    tokio::spawn(
+                        async move { stream.read_u8().await.and(stream.write_u8(1).await) },
+                    );
+                }
+            });
+            Ok(())
+        };
+        let ping = async move |(): &(), _| {
+            // A node falls back on itself.
+            let remote = TcpStream::connect(server).await;
+            let mut stream = remote.or(TcpStream::connect("localhost:7000").await)?;
+            stream.write_u8(0).await?;
+            Ok(stream.read_u8().await.map(drop)?)
+        };
+        let simulation = Simulation::tokio("ping", start).operation(Operation::new("ping"), ping);
+        search(&simulation.max_choices(30), 100).map_err(|error| error.to_string())
+    };
+
+    assert!(with_server("n1:7000").is_ok());
+    for server in ["127.0.0.1:7000", "n1:7001"] {
+        let error = with_server(server).unwrap_err();
+        assert!(error.contains("does not check `activity`"), "{error}");
+    }
+}
+
+#[test]
 fn a_crash_with_real_files_is_a_setup_error() {
     let error = setup_error(&register());
     assert!(error.starts_with("n1 modifies `/"), "{error}");

@@ -32,6 +32,10 @@ pub struct ExecutionArgs {
     #[arg(long, value_name = "BUG")]
     pub inject: Option<String>,
 
+    /// Also check this predicate of the spec; --follow sets it to the trace's violated invariant
+    #[arg(long, value_name = "OPERATOR", hide_short_help = true)]
+    pub invariant: Option<String>,
+
     /// Cross-check the two TLA+ evaluators (for debugging modelfuzz itself)
     #[arg(long, hide_short_help = true)]
     pub compare_evaluators: bool,
@@ -65,6 +69,7 @@ impl ExecutionArgs {
             choices: self.choices.or(recorded.choices),
             no_model: self.no_model || recorded.no_model,
             oracles: self.oracles.or(recorded.oracles),
+            invariant: self.invariant.or(recorded.invariant),
             inject: self.inject.or(recorded.inject),
             compare_evaluators: self.compare_evaluators || recorded.compare_evaluators,
             max_matching_states: self.max_matching_states.or(recorded.max_matching_states),

@@ -46,7 +46,7 @@ const RUNS_AFTER_DIFFERENCES: u64 = 10;
 
 /// The result of one check.
 struct CheckResult {
-    name: &'static str,
+    name: String,
     severity: Severity,
     /// The first word of the result if there are no problems.
     otherwise: &'static str,
@@ -61,9 +61,9 @@ struct CheckResult {
 }
 
 impl CheckResult {
-    fn new(name: &'static str, checked: String) -> CheckResult {
+    fn new(name: &str, checked: String) -> CheckResult {
         CheckResult {
-            name,
+            name: name.to_owned(),
             severity: Severity::Problem,
             otherwise: "ok",
             checked,
@@ -100,7 +100,7 @@ impl CheckResult {
         };
         json::update(|results| {
             results.checks.push(CheckEntry {
-                name: self.name,
+                name: self.name.clone(),
                 result: word.to_lowercase(),
                 checked: self.checked.clone(),
                 problems: self.problems.clone(),
@@ -199,15 +199,15 @@ pub(super) fn run(
 
     let activity = Activity::start("checking the spec and settings");
     let mut runner = Runner::new(target, &settings.options)?;
-    let controls = modelfuzz_engine::controls::list(&mut runner);
+    let controls = modelfuzz_engine::controls::list(runner.execution_mut());
     report(check_spec(target, &settings, &counts, &totals, &mut runner))?;
     report(Vec::from_iter(propose_settings(&mut runner)))?;
     drop((runner, activity));
 
-    for variants in controls {
-        report(vec![check_control(
-            target, &settings, &variants, &schedules,
-        )?])?;
+    for group in controls {
+        report(Vec::from_iter(check_control(
+            target, &settings, &group, &schedules,
+        )?))?;
     }
 
     Ok(match worst {

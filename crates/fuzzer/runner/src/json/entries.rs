@@ -53,7 +53,7 @@ struct FieldEntry {
 /// The result of one of `check-target`'s checks.
 #[derive(Debug, Serialize)]
 pub(crate) struct CheckEntry {
-    pub name: &'static str,
+    pub name: String,
     pub result: String,
     pub checked: String,
     pub problems: Vec<String>,

@@ -32,7 +32,7 @@ use modelfuzz_core::node::NodeId;
 use modelfuzz_core::obligation::Obligation;
 use modelfuzz_core::operation::Declaration;
 use modelfuzz_core::schedule::{Choice, ChoiceKind};
-use modelfuzz_core::system::{Applied, Movement, PendingLinks, Status, System};
+use modelfuzz_core::system::{Applied, Controllable, Movement, PendingLinks, Status, System};
 use modelfuzz_core::trace::Trace;
 use modelfuzz_core::{CheckError, Options, Profile, Runtime, TargetError};
 use node::{LibraryNode, SharedInstance};
@@ -184,6 +184,10 @@ impl System for Foreign {
 
     fn watch_messages(&mut self, on: bool) {
         self.cluster.watch_messages(on);
+    }
+
+    fn controllable(&mut self) -> Option<&mut dyn Controllable> {
+        self.cluster.controllable()
     }
 
     fn take_movements(&mut self) -> Vec<Movement> {

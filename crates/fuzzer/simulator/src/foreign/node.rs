@@ -48,6 +48,7 @@ impl LibraryNode {
         Hooks {
             owner: Owner::Modelfuzz,
             has_own_handlers: false,
+            uses_our_disks: false,
             state: |node| Some(node.state.clone()),
             ..Hooks::default()
         }

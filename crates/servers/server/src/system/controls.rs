@@ -4,7 +4,7 @@ use std::io;
 
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::{Choice, NodeRef, Unsynced};
-use modelfuzz_core::system::Control;
+use modelfuzz_core::system::{Control, Controllable};
 use modelfuzz_loader::disk::Disk;
 use modelfuzz_loader::protocol::MILLISECOND;
 
@@ -21,9 +21,9 @@ pub(super) struct EarlierDisks {
     disks: Vec<(NodeId, Disk)>,
 }
 
-impl Servers {
+impl Controllable for Servers {
     /// Lists the controls that contradict something that the cluster file claims.
-    pub(super) fn applicable_controls(&self, has_stable_calls: bool) -> Vec<Control> {
+    fn controls(&mut self, has_stable_calls: bool) -> Vec<Control> {
         let check = &self.file.check;
         let mut controls = Vec::new();
 
@@ -64,6 +64,14 @@ impl Servers {
         controls
     }
 
+    fn set_control(&mut self, control: Option<Control>) {
+        if std::mem::replace(&mut self.control, control).is_some() {
+            self.setup_errors.forget();
+        }
+    }
+}
+
+impl Servers {
     /// Plants the control in a new execution.
     pub(super) fn plant_control(&mut self) {
         self.earlier_disks = None;

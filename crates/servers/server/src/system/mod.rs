@@ -10,8 +10,8 @@ use modelfuzz_core::node::NodeId;
 use modelfuzz_core::obligation::Checked;
 use modelfuzz_core::schedule::{Call, Choice, Configuration};
 use modelfuzz_core::system::{
-    Applied, Control, FunctionCoverage, HealthyErrors, Movement, Patience, PendingLinks, Processes,
-    Progress, StableCheck, Status, System, Time,
+    Applied, Control, Controllable, FunctionCoverage, HealthyErrors, Movement, Patience,
+    PendingLinks, Processes, Progress, StableCheck, Status, System, Time,
 };
 use modelfuzz_core::trace::{Trace, Value};
 use modelfuzz_core::{CheckError, TargetError};
@@ -291,6 +291,10 @@ impl System for Servers {
         }
     }
 
+    fn controllable(&mut self) -> Option<&mut dyn Controllable> {
+        Some(self)
+    }
+
     fn processes(&mut self) -> Option<&mut dyn Processes> {
         Some(self)
     }
@@ -337,16 +341,6 @@ impl Processes for Servers {
             }
         }
         results
-    }
-
-    fn controls(&self, has_stable_calls: bool) -> Vec<Control> {
-        self.applicable_controls(has_stable_calls)
-    }
-
-    fn set_control(&mut self, control: Option<Control>) {
-        if std::mem::replace(&mut self.control, control).is_some() {
-            self.setup_errors.forget();
-        }
     }
 
     fn trace_functions(&mut self) -> Result<(), TargetError> {

@@ -43,6 +43,19 @@ impl Spec {
         }
     }
 
+    /// Checks a state predicate as if the configuration listed it under `INVARIANTS`.
+    ///
+    /// # Errors
+    ///
+    /// Fails like [`Spec::expression`].
+    pub fn add_invariant(&mut self, name: &str) -> Result<(), Diagnostic> {
+        if !self.invariants.iter().any(|(it, _)| **it == *name) {
+            let id = self.expression(name)?;
+            self.invariants.push((name.into(), id));
+        }
+        Ok(())
+    }
+
     /// Compiles the invariants, the constraints and the view.
     fn compile_conditions(&mut self, config: &Config, errors: &mut Vec<Diagnostic>) {
         for name in &config.invariants {

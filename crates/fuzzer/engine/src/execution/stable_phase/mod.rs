@@ -36,7 +36,7 @@ use crate::failure::{Failure, LIVENESS};
 use crate::verdict::obligations::{MINORITY, stable_call};
 use attempts::Attempts;
 use goals::{Goals, Moment};
-use livelock::Exchange;
+use livelock::{Cut, Exchange};
 use outage::Outage;
 use rounds::Rounds;
 
@@ -82,6 +82,7 @@ struct StablePhase<'a> {
     rounds: Rounds,
     attempts: Attempts,
     exchange: Exchange,
+    cut: Cut,
     /// A buffer for the links that have messages.
     links: PendingLinks,
 }
@@ -181,6 +182,7 @@ impl Execution {
             rounds: Rounds::default(),
             attempts: Attempts::default(),
             exchange: Exchange::default(),
+            cut: Cut::Unused,
             links: PendingLinks::default(),
         };
 
@@ -265,8 +267,10 @@ impl StablePhase<'_> {
         self.repair()?;
 
         let operations = self.execution.stable_operations.clone();
-        if !operations.is_empty() && self.wait_for_goals(Moment::BeforeCalls)? == EXCUSED {
-            return Ok(EXCUSED);
+        if !operations.is_empty()
+            && let skipped @ Checked::Skipped(_) = self.wait_for_goals(Moment::BeforeCalls)?
+        {
+            return Ok(skipped);
         }
 
         if self.outage.is_empty() {
@@ -274,8 +278,10 @@ impl StablePhase<'_> {
         }
 
         for (position, operation) in operations.into_iter().enumerate() {
-            if position > 0 && self.wait_for_goals(Moment::BeforeCalls)? == EXCUSED {
-                return Ok(EXCUSED);
+            if position > 0
+                && let skipped @ Checked::Skipped(_) = self.wait_for_goals(Moment::BeforeCalls)?
+            {
+                return Ok(skipped);
             }
 
             let checked = self.wait_for_calls(operation)?;
@@ -301,6 +307,7 @@ impl StablePhase<'_> {
     /// Fails if a goal is still open at the limit or when the nodes are idle, or if another check
     /// fails before that.
     fn wait_for_goals(&mut self, moment: Moment) -> Result<Checked, Failure> {
+        self.restore_cut();
         let start = self.now();
         let mut goals = Goals::new(self, moment);
 
@@ -309,7 +316,10 @@ impl StablePhase<'_> {
                 break;
             };
 
-            let is_over = round >= self.limit || self.rounds.is_idle();
+            let is_over = match self.is_over(round) {
+                Ok(is_over) => is_over || self.rounds.is_idle(),
+                Err(skipped) => return Ok(skipped),
+            };
             if self.is_excused(round, is_over)? {
                 return Ok(EXCUSED);
             }
@@ -324,6 +334,7 @@ impl StablePhase<'_> {
 
     /// Retries an operation on all reachable nodes until it succeeds.
     fn wait_for_calls(&mut self, operation: usize) -> Result<Checked, Failure> {
+        self.restore_cut();
         let start = self.now();
         self.attempts = Attempts::new(operation);
 
@@ -337,7 +348,10 @@ impl StablePhase<'_> {
                 break;
             };
 
-            let is_over = round >= self.limit;
+            let is_over = match self.is_over(round) {
+                Ok(is_over) => is_over,
+                Err(skipped) => return Ok(skipped),
+            };
             if self.is_excused(round, is_over)? {
                 return Ok(EXCUSED);
             }
@@ -381,8 +395,14 @@ impl StablePhase<'_> {
         }
 
         let own = &mut (&mut self.attempts, &mut self.exchange);
-        let observer = &mut (own, &mut *self.observer);
-        let has_effect = self.execution.force(self.index, choice, observer)?;
+        // A report has no use for a million further deliveries.
+        let outer: &mut dyn Observer = match self.cut {
+            Cut::Lifted(_) => &mut (),
+            _ => &mut *self.observer,
+        };
+        let has_effect = self
+            .execution
+            .force(self.index, choice, &mut (own, outer))?;
         self.examine_results();
 
         if has_effect {

@@ -8,6 +8,7 @@ use modelfuzz_core::schedule::{Choice, ChoiceKind, LinkRef, NodeRef};
 use modelfuzz_core::system::Time;
 
 use super::StablePhase;
+use super::livelock::Cut;
 use crate::failure::Failure;
 
 /// The maximum number of deliveries for the messages that the schedule has left in the network.
@@ -211,7 +212,7 @@ impl StablePhase<'_> {
         self.exchange.end(is_endless);
 
         // Describing messages takes time, so the system starts only when they are needed.
-        if is_endless {
+        if is_endless && !matches!(self.cut, Cut::Lifted(_)) {
             self.execution.system.watch_messages(true);
         }
         Ok(())
@@ -233,8 +234,14 @@ impl StablePhase<'_> {
                 limit += 1;
             }
 
+            if count == limit {
+                return Ok(true);
+            }
+
             // Even in a livelock, a message gets once around the cluster and back.
-            if count == limit || count >= 2 * nodes && self.exchange.is_all_that_remains(links) {
+            let may_cut = count >= 2 * nodes && !matches!(self.cut, Cut::Lifted(_));
+            if may_cut && self.exchange.is_all_that_remains(links) {
+                self.cut = Cut::Used;
                 return Ok(true);
             }
 

@@ -2,50 +2,82 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use modelfuzz_core::obligation::{Need, Obligation};
 use modelfuzz_core::schedule::{Choice, ChoiceKind};
-use modelfuzz_core::system::Control;
 
-use super::{Context, Mode, Plan, Ran, Stage};
-use crate::controls::{ATTEMPTS, list};
-use crate::runner::Runner;
+use super::{Context, Mode, New, Plan, Ran, Stage};
+use crate::controls::{ATTEMPTS, EXTRA_ATTEMPTS, Group, Trial, list};
+use crate::execution::Execution;
 use crate::totals::Totals;
 use crate::verdict::Verdict;
 use crate::verdict::obligations::with_value;
 
-/// The number of executions after which the controls run, unless the search ends earlier. Only a pass needs them, but a
-/// job that is killed must have reported them. Those that are missed run again whenever the number has doubled.
-const FIRST_TURN: u64 = 500;
+/// The number of executions after which the controls of a library and of servers run, unless the search ends earlier.
+/// Only a pass needs them, but a job that is killed must have reported them. Those that are missed run again whenever the
+/// number has doubled.
+const FIRST_TURN_OF_LIBRARY: u64 = 16;
+const FIRST_TURN_OF_SERVERS: u64 = 500;
 
 /// A search's controls, and the schedules that they will repeat.
 pub struct Controls {
-    /// The variants of each control.
-    all: Vec<Vec<Control>>,
-    /// The latest untried schedules for each value of a setting, or under `None` if there are no settings.
-    schedules: BTreeMap<Option<String>, VecDeque<Vec<Choice>>>,
+    groups: Vec<Group>,
+    /// What each obligation can be tried with. A control of servers has one obligation for each value of a setting.
+    supplies: BTreeMap<String, Supply>,
     /// The rest of the turn, with the obligation that each attempt is for.
-    attempts: VecDeque<(String, Control, Vec<Choice>)>,
+    attempts: VecDeque<(String, Trial, Vec<Choice>)>,
     /// The number of executions at which the next turn is due.
     due: u64,
+    /// The number of new schedules that the stage may still draw once the search has ended.
+    draws_left: usize,
+}
+
+#[derive(Default)]
+struct Supply {
+    group: usize,
+    /// The latest untried schedules.
+    schedules: VecDeque<Vec<Choice>>,
+    attempts: usize,
 }
 
 impl Controls {
-    /// Adds an obligation for each of the system's controls. Returns `None` if it has none.
-    pub fn new(runner: &mut Runner<'_>, totals: &mut Totals) -> Option<Controls> {
-        let all = list(runner);
-        for control in all.iter().map(|variants| variants[0]) {
-            let claim = format!("a check fails if {control}");
-            let help = control.help();
-            totals.declare(Obligation::new(control.name(), Need::Soon, &claim, help));
+    /// Adds an obligation for each control that is known to apply. Returns `None` if the system has no controls.
+    pub fn new(execution: &mut Execution, totals: &mut Totals) -> Option<Controls> {
+        let groups = list(execution);
+        for group in groups.iter().filter(|it| !it.is_conditional()) {
+            totals.declare(group.obligation.clone());
         }
 
-        (!all.is_empty()).then_some(Controls {
-            all,
-            schedules: BTreeMap::new(),
+        let (due, draws_left) = if groups.first()?.is_of_library {
+            (FIRST_TURN_OF_LIBRARY, EXTRA_ATTEMPTS)
+        } else {
+            (FIRST_TURN_OF_SERVERS, 0)
+        };
+        Some(Controls {
+            groups,
+            supplies: BTreeMap::new(),
             attempts: VecDeque::new(),
-            due: FIRST_TURN,
+            due,
+            draws_left,
         })
     }
+
+    /// Plans a new schedule if a search has ended before its schedules could meet all controls.
+    fn draw(&mut self, cx: &mut Context<'_>) -> Option<Plan> {
+        let is_missed =
+            |it: &Group| verdict(cx.totals, &it.obligation.name) == Some(Verdict::Unknown);
+        if !cx.request.has_ended
+            || cx.statistics.executions == 0
+            || !self.groups.iter().any(is_missed)
+        {
+            return None;
+        }
+
+        self.draws_left = self.draws_left.checked_sub(1)?;
+        New(Mode::Checks).begin_turn(cx)
+    }
+}
+
+fn verdict(totals: &Totals, obligation: &str) -> Option<Verdict> {
+    Some(totals.ledger().tallies.get(obligation)?.verdict())
 }
 
 impl Stage for Controls {
@@ -56,29 +88,30 @@ impl Stage for Controls {
     fn begin_turn(&mut self, cx: &mut Context<'_>) -> Option<Plan> {
         self.due = self.due.max(2 * cx.statistics.executions);
 
-        for (value, schedules) in std::mem::take(&mut self.schedules) {
-            // Faults and ticks take time, and keep calls from succeeding.
-            let mut schedules = Vec::from(schedules);
-            schedules
-                .sort_by_key(|it| it.iter().filter(|it| it.kind() != ChoiceKind::Call).count());
+        for (name, supply) in &mut self.supplies {
+            let group = &self.groups[supply.group];
+            cx.totals.declare(group.obligation.clone());
 
-            for variants in &self.all {
-                let name = variants[0].name();
-                let needed = (value.as_ref()).map_or(name.to_owned(), |it| with_value(name, it));
-                for (schedule, control) in schedules.iter().zip(variants.iter().cycle()) {
-                    (self.attempts).push_back((needed.clone(), *control, schedule.clone()));
-                }
+            // Faults and ticks take a server's time, and keep calls from succeeding.
+            let mut schedules = Vec::from(std::mem::take(&mut supply.schedules));
+            if !group.is_of_library {
+                schedules
+                    .sort_by_key(|it| it.iter().filter(|it| it.kind() != ChoiceKind::Call).count());
+            }
+
+            for schedule in schedules {
+                (self.attempts).push_back((name.clone(), group.trial(supply.attempts), schedule));
+                supply.attempts += 1;
             }
         }
-        self.continue_turn(cx)
+        self.continue_turn(cx).or_else(|| self.draw(cx))
     }
 
     fn continue_turn(&mut self, cx: &mut Context<'_>) -> Option<Plan> {
-        let tallies = &cx.totals.ledger().tallies;
         let mut attempts = std::iter::from_fn(|| self.attempts.pop_front());
-        let (_, control, choices) =
-            attempts.find(|it| tallies[&it.0].verdict() == Verdict::Unknown)?;
-        Some(Plan::fixed(choices, Mode::Control(control)))
+        let (_, trial, choices) =
+            attempts.find(|it| verdict(cx.totals, &it.0) == Some(Verdict::Unknown))?;
+        Some(Plan::fixed(choices, Mode::Control(trial)))
     }
 
     fn note(&mut self, ran: &mut Ran<'_>) {
@@ -87,13 +120,23 @@ impl Stage for Controls {
         }
 
         let values = ran.totals.settings.values_of(ran.choices);
-        let without_settings = values.is_empty().then_some(None);
-        for value in values.into_iter().map(Some).chain(without_settings) {
-            let kept = self.schedules.entry(value).or_default();
-            if kept.len() == ATTEMPTS {
-                kept.pop_front();
+        for (position, group) in self.groups.iter().enumerate() {
+            let name = &group.obligation.name;
+            let is_settled = values.is_empty()
+                && verdict(ran.totals, name).is_some_and(|it| it != Verdict::Unknown);
+            if is_settled || !group.is_suited(ran.totals) {
+                continue;
             }
-            kept.push_back(ran.choices.to_vec());
+
+            let counterparts = values.iter().map(|value| with_value(name, value));
+            for name in counterparts.chain(values.is_empty().then(|| name.clone())) {
+                let supply = self.supplies.entry(name).or_default();
+                supply.group = position;
+                if supply.schedules.len() == ATTEMPTS {
+                    supply.schedules.pop_front();
+                }
+                supply.schedules.push_back(ran.choices.to_vec());
+            }
         }
     }
 }

@@ -41,17 +41,20 @@ pub(super) struct Directory {
     pub loss: Option<Loss>,
 }
 
+pub(super) fn empty_disk() -> Disk {
+    let mut disk = Disk::default();
+    disk.create_directories(HOME, [DATA], 0o700);
+    disk.sync_all();
+    disk
+}
+
 impl Directory {
     pub fn create(instance: Instance, root: &Path) -> io::Result<Directory> {
-        let mut disk = Disk::default();
-        disk.create_directories(HOME, [DATA], 0o700);
-        disk.sync_all();
-
         let suffix = if instance.is_twin { "-twin" } else { "" };
         let mut directory = Directory {
             instance,
             home: root.join(format!("{}{suffix}", instance.node)),
-            disk,
+            disk: empty_disk(),
             device: 0,
             first_inode: 0,
             inodes: BTreeMap::new(),

@@ -138,6 +138,10 @@ impl Directories for Shared {
         self.with(instance, |it| report(it.crash(loss)));
     }
 
+    fn wipe(&self, instance: Instance) {
+        self.with(instance, |it| it.disk = directory::empty_disk());
+    }
+
     fn restart(&self, instance: Instance) {
         self.with(instance, |it| report(it.rebuild()));
     }

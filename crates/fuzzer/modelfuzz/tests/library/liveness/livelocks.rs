@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use modelfuzz::{Context, Node, NodeId, Simulation};
+use modelfuzz::{ChoiceKind, Context, Node, NodeId, Simulation, TestError};
 
 use super::{failure, signature};
 
@@ -55,21 +55,64 @@ fn ring(ticks: u32) -> (Simulation<Member>, Arc<AtomicU64>) {
 }
 
 #[test]
-fn a_livelock_is_named_and_takes_few_deliveries() {
-    let (simulation, received) = ring(u32::MAX);
-    let text = failure(&simulation, "timeout n1").unwrap().to_string();
+fn a_livelock_is_named() {
+    let text = failure(&ring(u32::MAX).0, "timeout n1")
+        .unwrap()
+        .to_string();
 
     assert!(text.contains("does not become true (livelock)"), "{text}");
     assert!(text.contains("n1->n2 \"token\""), "{text}");
-
-    // These are two executions of 100 rounds, in each of which three nodes tick.
-    let per_tick = received.load(Ordering::Relaxed) / 600;
-    assert!((3..10).contains(&per_tick), "{per_tick}");
 }
 
 #[test]
-fn an_endless_exchange_is_no_failure_by_itself() {
-    assert_eq!(signature(&ring(90).0, "timeout n1"), "");
+fn an_endless_exchange_is_no_failure_and_takes_few_deliveries() {
+    let (simulation, received) = ring(90);
+    assert_eq!(signature(&simulation, "timeout n1"), "");
+
+    // These are two executions of at most 90 rounds, in each of which three nodes tick.
+    let per_tick = received.load(Ordering::Relaxed) / 540;
+    assert!((2..10).contains(&per_tick), "{per_tick}");
+}
+
+/// Returns a ring that has healed once the token has made this many hops.
+fn transfer(hops: u64, rounds: usize) -> Simulation<Member> {
+    let start = |cx: &mut Context<'_, Member>| {
+        if cx.id() == NodeId(0) {
+            Member::pass_token(cx);
+        }
+        Member {
+            ticks: 0,
+            received: Arc::default(),
+        }
+    };
+    let count = |node: &Member| node.received.load(Ordering::Relaxed);
+
+    Simulation::new("transfer", start)
+        .max_choices(1)
+        .disable(&[ChoiceKind::Crash, ChoiceKind::Drop])
+        .stable_rounds(rounds)
+        .after_healing("done", move |cluster| {
+            cluster.running().map(count).sum::<u64>() >= hops
+        })
+}
+
+#[test]
+fn a_long_transfer_whose_messages_look_alike_is_no_livelock() {
+    assert_eq!(signature(&transfer(20_000, 25), "heal"), "");
+}
+
+#[test]
+fn a_livelock_that_takes_too_long_to_confirm_is_unknown() {
+    let directory = tempfile::tempdir().unwrap();
+    let simulation = transfer(u64::MAX, 1500);
+    let result = modelfuzz::test(&simulation)
+        .failures(directory.path())
+        .runs(1)
+        .try_run();
+    assert!(
+        matches!(&result, Err(TestError::Unknown(it)) if it.contains("could not decide `liveness/livelock`")),
+        "{result:?}"
+    );
 }
 
 #[test]

@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use modelfuzz::arbitrary::{self, Unstructured};
 use modelfuzz::{
-    ChoiceKind, Cluster, Context, Node, NodeId, Simulation, SpecFiles, TestError, Value,
+    ChoiceKind, Cluster, Context, Node, NodeId, Persistent, Simulation, SpecFiles, TestError, Value,
 };
 use modelfuzz_core::Target;
 use modelfuzz_testkit::{failure, minimized, parse_schedule};
@@ -21,9 +22,13 @@ enum Bug {
     DoneAlone,
     /// A node that votes last does not count the votes.
     CountsOnlyOnReceipt,
+    /// The same, in a node that also writes each input to its disk.
+    LogsAndCountsOnlyOnReceipt,
     /// Two votes of one node count twice if they differ.
     CountsValues,
     ThirdNodePanics,
+    /// The adapter gives both twins the same value.
+    TwinsAgree,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -39,8 +44,9 @@ struct Voter {
 impl Voter {
     fn enter(&mut self, phase: &'static str, cx: &mut Context<'_, Self>) {
         self.phase = phase;
+        let value = cx.is_twin() && self.bug != Bug::TwinsAgree;
         for peer in cx.peers() {
-            cx.send(peer, Message(phase, self.id, cx.is_twin().into()));
+            cx.send(peer, Message(phase, self.id, value.into()));
         }
     }
 
@@ -51,6 +57,10 @@ impl Voter {
     }
 }
 
+impl Persistent for Voter {
+    type Durable = ();
+}
+
 impl Node for Voter {
     type Message = Message;
 
@@ -59,7 +69,9 @@ impl Node for Voter {
         if self.phase == "idle" {
             self.votes.insert((self.id, 0), 0);
             self.enter("voted", cx);
-            if self.bug != Bug::CountsOnlyOnReceipt {
+            if self.bug == Bug::LogsAndCountsOnlyOnReceipt {
+                cx.disk().write(());
+            } else if self.bug != Bug::CountsOnlyOnReceipt {
                 self.count(cx);
             }
         }
@@ -254,6 +266,25 @@ fn an_urgent_action_may_not_wait() {
 }
 
 #[test]
+fn an_urgent_action_is_checked_after_the_sync() {
+    let urgent = honest(Bug::LogsAndCountsOnlyOnReceipt).urgent(&["Done"]);
+    let late = "timeout n2\ndeliver n2->n1\ntimeout n1";
+    assert_eq!(replay(&urgent, late), None);
+    assert_eq!(
+        replay(&urgent, &format!("{late}\ntimeout n1")).as_deref(),
+        Some("conformance: the code omits Done")
+    );
+}
+
+#[test]
+fn an_urgent_action_must_be_one_that_can_be_missed() {
+    // Only a faulty node's vote completes a quorum, and that makes nothing urgent.
+    let lonely = with_spec(Bug::None, "Corr = {n1} Faulty = {n2, n3}", VOTES).faulty(&[NodeId(1)]);
+    let error = search(&with_liar(lonely).urgent(&["Done"])).unwrap_err();
+    assert!(error.contains("does not check `control/urgent`"), "{error}");
+}
+
+#[test]
 fn a_faulty_message_makes_nothing_urgent() {
     let urgent = byzantine(Bug::CountsOnlyOnReceipt).urgent(&["Done"]);
     assert_eq!(replay(&urgent, "forge n3->n1\ntimeout n1"), None);
@@ -300,6 +331,89 @@ fn n1_has_no_vote() -> Simulation<Voter> {
 }
 
 #[test]
+fn forgeries_must_be_accepted_and_depend_on_the_schedule() {
+    let with = |forge: fn(&mut Unstructured<'_>) -> arbitrary::Result<(&'static str, NodeId)>| {
+        let simulation = without_spec(Bug::None).faulty(&[N3]);
+        search(
+            &simulation
+                .forge(move |_, _, bytes| forge(bytes).map(|(kind, src)| Message(kind, src, 0))),
+        )
+    };
+    assert_eq!(
+        with(|bytes| Ok((bytes.choose(&["junk", "voted"])?, N3))),
+        Ok(())
+    );
+    assert_eq!(with(|_| Ok(("voted", N3))), Ok(()));
+
+    let discarded = with(|bytes| Ok((bytes.choose(&["junk", "trash"])?, N3)));
+    let exhausted = with(|bytes| {
+        let _digest: [u8; 32] = bytes.arbitrary()?;
+        Ok((bytes.choose(&["voted", "junk"])?, N3))
+    });
+    for error in [discarded, exhausted].map(Result::unwrap_err) {
+        assert!(error.contains("does not check `fault/forge`"), "{error}");
+    }
+}
+
+#[test]
+fn twins_must_contradict_each_other() {
+    assert_eq!(search(&without_spec(Bug::None).faulty(&[N3])), Ok(()));
+
+    let error = search(&without_spec(Bug::TwinsAgree).faulty(&[N3])).unwrap_err();
+    assert!(error.contains("does not check `fault/twin`"), "{error}");
+}
+
+#[test]
+fn a_panic_in_forge_is_the_adapters() {
+    let simulation = without_spec(Bug::None).faulty(&[N3]);
+    let error = search(&simulation.forge(|_, seen, _| Ok(seen[0]))).unwrap_err();
+    assert!(
+        error.starts_with("the adapter's `forge` function panicked at"),
+        "{error}"
+    );
+}
+
+#[test]
+fn a_message_variable_that_is_not_named_is_a_setup_error() {
+    let config = (
+        "Votes.cfg",
+        "INIT Init NEXT Next CONSTANTS Corr = {n1, n2, n3} Faulty = {}",
+    );
+    let simulation =
+        without_spec(Bug::None).spec(SpecFiles::new([("Votes.tla", VOTES)], "Votes.tla", config));
+
+    let error = search(
+        &simulation
+            .message_variable("votes")
+            .buffered_messages(&["voted"]),
+    )
+    .unwrap_err();
+    assert!(
+        error.starts_with("a node sends a message that the spec keeps in `dones`"),
+        "{error}"
+    );
+}
+
+#[test]
+fn omitted_message_fields_are_listed() {
+    let summary = |text: &str| {
+        let (simulation, directory) = (
+            with_spec(Bug::None, "Corr = {n1, n2, n3} Faulty = {}", text),
+            tempfile::tempdir().unwrap(),
+        );
+        let test = modelfuzz::test(&simulation).failures(directory.path());
+        test.runs(50).try_run().unwrap().to_string()
+    };
+    assert!(!summary(VOTES).contains("message fields"));
+
+    let text = summary(&VOTES.replace("[type |->", "[round |-> 1, type |->"));
+    assert!(
+        text.contains("message fields that no node reports: done.round, voted.round\n"),
+        "{text}"
+    );
+}
+
+#[test]
 fn forgeries_are_minimised() {
     let simulation = with_liar(one_vote_each(Bug::CountsValues));
     let long = "timeout n2\nforge n3->n2 09\nforge n3->n1 07ff\ntimeout n1\nforge n3->n1 08ffff";
@@ -342,9 +456,8 @@ fn the_correct_nodes_must_make_progress_on_their_own() {
 
 #[test]
 fn declarations_without_an_effect_are_refused() {
-    let forge = |node: &Voter, _: &[Message], _: &mut modelfuzz::arbitrary::Unstructured<'_>| {
-        Ok(Message("voted", node.id, 0))
-    };
+    let forge =
+        |node: &Voter, _: &[Message], _: &mut Unstructured<'_>| Ok(Message("voted", node.id, 0));
     for (simulation, expected) in [
         (
             honest(Bug::None).urgent(&["Finish"]),

@@ -65,6 +65,7 @@ fn ladder(has_bug: bool) -> Simulation<Climber> {
         has_bug,
     })
     .nodes(2)
+    .waive("activity", "Each node climbs by itself.")
     .max_choices(80)
     .operation(Operation::new("go").with("step", Domain::one_of([0, 1, 2, 3])))
     .spec(SpecFiles::new([module], "Ladder.tla", config))
@@ -100,6 +101,50 @@ fn follow_text(has_bug: bool, text: &str) -> (Result<(), TestError>, TempDir) {
     let path = directory.path().join("trace.out");
     fs::write(&path, text).unwrap();
     run(modelfuzz::test(&ladder(has_bug)).runs(60).follow(path))
+}
+
+#[test]
+fn a_goal_that_holds_initially_is_refused() {
+    let (result, _) = run(modelfuzz::test(&ladder(false)).goal("Low"));
+    assert!(
+        matches!(&result, Err(TestError::Setup(it)) if it.contains("holds in the initial state")),
+        "{result:?}"
+    );
+}
+
+#[test]
+fn following_a_counterexample_to_its_violation_is_a_failure() {
+    let directory = tempdir().unwrap();
+    let path = directory.path().join("trace.out");
+    let write = |invariant| {
+        let state = |rung| {
+            format!(
+                "State {}: <Step>\n/\\ rung = (n1 :> 0 @@ n2 :> {rung})\n\n",
+                rung + 1
+            )
+        };
+        let states = String::from_iter((0..=TOP).map(state));
+        fs::write(
+            &path,
+            format!("Error: Invariant {invariant} is violated.\n{states}"),
+        )
+        .unwrap();
+    };
+    let simulation = ladder(false);
+    let test = || modelfuzz::test(&simulation).runs(60);
+
+    write("Low");
+    let (result, stored) = run(test().follow(&path));
+    let is_violation = |result| matches!(result, Err(TestError::Failure { signature, .. }) if signature == "invariant: Low");
+    assert!(is_violation(result.map(drop)));
+    assert!(is_violation(
+        test().runs(0).failures(stored.path()).try_run().map(drop)
+    ));
+
+    // These traces only describe a scenario.
+    assert_eq!(run(test().follow(&path).goal("AtTop")).0, Ok(()));
+    write("OnlyInTheModelCheckersModule");
+    assert_eq!(run(test().follow(&path)).0, Ok(()));
 }
 
 #[track_caller]

@@ -13,6 +13,7 @@ Fly(i) == rung[i] = 14 /\ rung' = [rung EXCEPT ![i] = 20] /\ UNCHANGED falls
 Stretch(i) == rung[i] = 12 /\ rung' = [rung EXCEPT ![i] = 13] /\ UNCHANGED falls
 Next == \E i \in Server : Climb(i) \/ Fall(i) \/ Fly(i) \/ Restart(i) \/ Stretch(i)
 
+Low == \A i \in Server : rung[i] < 12
 AtTop == \E i \in Server : rung[i] = 12
 Beyond == \E i \in Server : rung[i] = 13
 Below == \E i \in Server : rung[i] < 0
