@@ -489,7 +489,8 @@ fn a_corpus_cannot_bring_back_a_disabled_fault() {
     let home = home_with_old_corpus();
     let run = |line: &str, code| home.run(&format!("{line} --cluster=c.toml"), code);
 
-    let fuzzed = run("run server old -seed=1 -runs=30", 0);
+    let fuzzed = run("run server old -seed=1 -runs=30", 5);
+    assert_contains(&fuzzed, "old/loss contains the disabled choice");
     assert_contains(&fuzzed, "disabled choices, such as `disk n1");
     assert!(!fuzzed.contains("checked by the spec"), "{fuzzed}");
 

@@ -5,7 +5,11 @@ use std::time::{Duration, SystemTime};
 
 use modelfuzz_runner::log;
 
-use crate::runner::{Directory, FAILING_SCHEDULE, FAILURE, SUCCESS, USAGE, bytes};
+use crate::runner::{
+    CRASH, Directory, FAILING_SCHEDULE, FAILURE, Output, SUCCESS, UNKNOWN, USAGE, binary, bytes,
+};
+
+const HEADER: &str = "# modelfuzz schedule, format 1\n";
 
 /// Runs `micro_raft` with short schedules and returns the number of features.
 #[track_caller]
@@ -182,11 +186,195 @@ fn merge_needs_features() {
 fn merge_reports_a_schedule_that_fails() {
     let directory = Directory::new();
     directory.create("corpus");
-    directory.write("corpus/input", bytes(FAILING_SCHEDULE));
+    let (found, longer) = (
+        format!("corpus/{:040}", 0),
+        format!("heal\n{FAILING_SCHEDULE}"),
+    );
+    directory.write(&found, bytes(FAILING_SCHEDULE));
+    directory.write("corpus/mine", bytes(&longer));
 
     let output = directory.canary("merge --inject=panic pruned corpus", FAILURE);
-    output.reports("corpus/input, which fails");
-    assert!(directory.files("pruned").is_empty());
+    output.reports(&format!("skipping {found}, which fails"));
+    output.reports("keeping corpus/mine, which fails");
+    assert_eq!(directory.files("pruned"), ["mine"]);
+}
+
+#[test]
+fn pruning_keeps_every_file_that_a_person_has_named() {
+    let in_subdirectory = format!("regressions/{:040}", 0);
+    let files = [
+        ("README.md", b"call me".to_vec()),
+        (".gitattributes", b"* binary".to_vec()),
+        ("mine", bytes("heal")),
+        ("mine-again", bytes("heal")),
+        ("regressions/backlog.txt", b"heal".to_vec()),
+        (&in_subdirectory, bytes("heal")),
+    ];
+
+    for command in ["merge", "-merge=1"] {
+        let directory = Directory::new();
+        for name in ["corpus", "corpus/regressions", "pruned"] {
+            directory.create(name);
+        }
+        for (name, contents) in &files {
+            directory.write(&format!("corpus/{name}"), contents);
+        }
+
+        directory.canary(&format!("{command} pruned corpus"), SUCCESS);
+        for (name, contents) in &files {
+            let copy = std::fs::read(directory.path().join("pruned").join(name));
+            assert_eq!(copy.ok().as_ref(), Some(contents), "{command}: {name}");
+        }
+    }
+}
+
+#[test]
+fn merge_refuses_a_corpus_that_is_named_after_the_program_alone() {
+    let directory = Directory::new();
+    directory.create("found");
+    let program = directory.path().join("kv_store");
+    std::fs::hard_link(binary("canary"), &program).unwrap();
+
+    let mut command = std::process::Command::new(program);
+    command.args(["merge", "corpus/kv_store", "found"]);
+    let output = Output::of(command.current_dir(directory.path())).with_code(USAGE);
+    output.reports("merge into corpus/canary");
+}
+
+/// Checks the exit codes of all the commands that judge a corpus.
+#[track_caller]
+fn judge(directory: &Directory, target: &str, options: &str, [command, run]: [i32; 2], text: &str) {
+    for (arguments, code) in [
+        ("replay corpus", command),
+        ("merge pruned corpus", command),
+        ("-runs=0 corpus", run),
+        ("-runs=0 --format=json corpus", run),
+        ("-runs=1 -fork=1 corpus", run),
+    ] {
+        let output = directory.run(target, &format!("{arguments} {options}"), code);
+        let printed = output.stdout + &output.stderr;
+        assert!(printed.contains(text), "{arguments}: {printed}");
+    }
+}
+
+#[test]
+fn a_stored_schedule_runs_whole_however_short_the_new_ones_are() {
+    for contents in [bytes(FAILING_SCHEDULE), FAILING_SCHEDULE.into()] {
+        let directory = Directory::new();
+        directory.create("corpus");
+        directory.write(&format!("corpus/0001-{:032}", 0), contents);
+
+        let options = "--inject=panic --max-choices=3";
+        judge(&directory, "canary", options, [FAILURE, CRASH], "panic");
+        directory.canary(&format!("coverage corpus {options}"), FAILURE);
+        directory.canary("--inject=panic -max_len=32 -runs=0 corpus", CRASH);
+    }
+}
+
+#[test]
+fn a_long_seed_does_not_make_new_schedules_longer() {
+    let directory = Directory::new();
+    directory.create("new");
+    directory.create_corpus("long", 1, 60);
+    directory.micro_raft(
+        "--max-choices=10 -runs=200 -seed=1 -reduce_inputs=0 new long",
+        SUCCESS,
+    );
+
+    let sizes = (directory.files("new").into_iter()).map(|it| directory.size(&format!("new/{it}")));
+    assert_eq!(sizes.max(), Some(10 * 16));
+}
+
+#[test]
+fn a_stored_schedule_runs_with_its_header() {
+    // With the usual three nodes, n4 is n1, and no node votes twice.
+    let election = "timeout n1\ntimeout n4\ndeliver n1->n4";
+    let directory = Directory::new();
+    directory.create("corpus");
+    directory.write("corpus/four.txt", format!("{HEADER}# nodes 4\n{election}"));
+
+    let bug = "--inject=vote_twice";
+    judge(
+        &directory,
+        "micro_raft",
+        bug,
+        [FAILURE, CRASH],
+        "conformance",
+    );
+    directory.micro_raft(&format!("replay corpus --nodes=3 {bug}"), SUCCESS);
+    directory.micro_raft("-runs=0 corpus", SUCCESS);
+    directory
+        .micro_raft("coverage corpus", UNKNOWN)
+        .reports("corpus/four.txt");
+}
+
+#[test]
+fn a_file_that_cannot_run_makes_the_verdict_unknown() {
+    let directory = Directory::new();
+    directory.create("corpus");
+    directory.write("corpus/good", bytes("heal"));
+    directory.write(
+        "corpus/odd.txt",
+        format!("{HEADER}# options --inject=panic\nheal"),
+    );
+
+    let reason = "corpus/odd.txt needs `--inject=panic`";
+    judge(&directory, "canary", "", [UNKNOWN; 2], reason);
+    directory.canary("replay corpus --inject=panic", SUCCESS);
+}
+
+#[test]
+fn a_corpus_cannot_turn_checks_off() {
+    let directory = Directory::new();
+    directory.create("corpus");
+    let header = format!("{HEADER}# options --no-model --oracles=none --max-choices=1\n");
+    directory.write(
+        "corpus/a.txt",
+        header + "timeout n1\ntimeout n2\ndeliver n1->n2",
+    );
+
+    directory.micro_raft("replay corpus --inject=vote_twice", FAILURE);
+}
+
+/// `cargo fuzz coverage` does this.
+#[test]
+fn every_file_of_a_corpus_can_be_an_argument() {
+    let directory = Directory::new();
+    directory.write("README.md", "call me");
+    directory.write(".gitattributes", "* binary");
+    directory.write("binary", bytes("heal"));
+    directory.write("text.txt", FAILING_SCHEDULE);
+
+    let files = "README.md .gitattributes binary text.txt";
+    assert_eq!(directory.canary(files, SUCCESS).statistics().executions, 2);
+    directory.canary(&format!("--inject=panic {files}"), CRASH);
+    directory
+        .canary("README.md", USAGE)
+        .reports("README.md is not a schedule");
+}
+
+#[test]
+#[cfg(feature = "raft_rs")]
+fn a_stall_is_found_behind_other_schedules() {
+    let directory = Directory::new();
+    directory.create("corpus");
+    let stall = crate::runner::repository("tests/findings/raft_rs/silent_non_voter.txt");
+    directory.run(
+        "raft_rs",
+        &format!("-exact_artifact_path=stall {}", stall.display()),
+        CRASH,
+    );
+
+    let name = |position: usize| format!("corpus/{position:04}-{:032}", 0);
+    directory.write(&name(1), bytes("heal"));
+    std::fs::rename(
+        directory.path().join("stall"),
+        directory.path().join(name(2)),
+    )
+    .unwrap();
+    directory
+        .run("raft_rs", "replay corpus", FAILURE)
+        .prints(&name(2));
 }
 
 #[test]

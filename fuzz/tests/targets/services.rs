@@ -1,6 +1,6 @@
 //! The libFuzzer modes that cargo-fuzz and fuzzing services use. `.ci/lib/crash-states` adds ClusterFuzz's own parsers.
 
-use crate::runner::{CRASH, Directory, FAILING_SCHEDULE, SUCCESS, UNKNOWN, USAGE, bytes};
+use crate::runner::{CRASH, Directory, FAILING_SCHEDULE, SUCCESS, TIMEOUT, UNKNOWN, USAGE, bytes};
 
 fn with_seed(name: &str, contents: impl AsRef<[u8]>) -> Directory {
     let directory = Directory::new();
@@ -26,6 +26,15 @@ fn a_forked_run_starts_from_a_text_seed() {
     let directory = with_seed("seed.txt", FAILING_SCHEDULE);
     let output = directory.canary("-fork=1 -runs=1 corpus", SUCCESS);
     output.reports("-fork=1: 1 seed inputs");
+}
+
+#[test]
+#[ignore = "daily"]
+fn a_hang_ends_a_forked_run() {
+    let arguments = "--inject=hang -fork=1 -timeout=1 -seed=1 -runs=500000";
+    let directory = Directory::new();
+    directory.canary(arguments, TIMEOUT);
+    assert_eq!(directory.schedules(".").len(), 1);
 }
 
 #[test]

@@ -51,11 +51,25 @@ fn commands_that_do_not_search_have_no_such_verdict() {
         "-runs=0 corpus",
         "corpus/1",
         "-merge=1 merged corpus",
-        "-fork=1 -runs=20 --max-choices=20 corpus",
     ] {
         let output = run(&directory, arguments, SUCCESS);
         assert!(!output.stderr.contains("unknown:"), "{output:#?}");
     }
+}
+
+#[test]
+fn a_forked_run_has_the_verdict_of_one_job() {
+    let directory = library("SILENT");
+    let output = run(&directory, "-fork=1 -runs=20 --max-choices=20", UNKNOWN);
+    output.reports("\nunknown: this setup does not check `calls`");
+
+    // A service tests each build with this many runs.
+    run(&directory, "-fork=1 -runs=4 --max-choices=20", SUCCESS);
+    run(
+        &library("NONE"),
+        "-fork=1 -runs=200 --max-choices=20",
+        SUCCESS,
+    );
 }
 
 #[test]

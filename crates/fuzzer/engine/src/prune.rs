@@ -21,7 +21,8 @@ const COMMON_WEIGHT: f64 = 1e-6;
 /// The factor by which each selected schedule lowers the weights of its features.
 const DECAY: f64 = 0.25;
 
-/// Returns the [work](crate::runner::Runner::work) of a pruned corpus, which takes a few seconds to replay for a library.
+/// Returns the [work](crate::runner::Runner::work_of_choices) of a pruned corpus, which takes a few seconds to replay for a
+/// library.
 pub fn default_budget(runtime: Runtime) -> u64 {
     match runtime {
         Runtime::Native => 750_000,

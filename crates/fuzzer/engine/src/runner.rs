@@ -127,6 +127,11 @@ impl<'a> Runner<'a> {
         self.work + self.work_of_specs + executions.map(Execution::work_of_specs).sum::<u64>()
     }
 
+    /// Returns [`Runner::work`] without the searches of the specs.
+    pub fn work_of_choices(&self) -> u64 {
+        self.work
+    }
+
     /// Returns the system's own part of [`Runner::work`], as a number of evaluations of a spec.
     pub fn work_of_system(&self) -> u64 {
         self.work * self.execution.evaluations_per_choice()

@@ -24,7 +24,7 @@ impl CorpusFilter {
         // run would depend on timing.
         let is_reloaded = !self.loaded.insert(stable128(input)) && self.is_searching;
         let is_fatal = (job.line.fatal_inputs.iter()).any(|name| *name == input_name(input));
-        if is_reloaded || is_fatal || job.seeds.is_text(input) {
+        if is_reloaded || is_fatal || job.seeds.is_ignored(input) {
             return None;
         }
 
@@ -46,7 +46,7 @@ impl CorpusFilter {
                 session.template.text_format.show(choice)
             );
             warn(&warning);
-            job.seeds.warnings.insert(warning);
+            job.skipped_inputs.insert(warning);
         }
         false
     }

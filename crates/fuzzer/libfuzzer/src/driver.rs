@@ -79,12 +79,7 @@ impl Driver {
             let before_choice = &mut |index, choice| input.set(index, choice);
             session.run(pipeline::Input::Planned(plan), before_choice, job)?
         } else if let Some(schedule) = self.filter.load(input.bytes(), session, job) {
-            let stored = if job.seeds.needs_every_check(input.bytes()) {
-                pipeline::Input::Stored(&schedule)
-            } else {
-                pipeline::Input::Loaded(&schedule)
-            };
-            session.run(stored, &mut |_, _| {}, job)?
+            session.run(pipeline::Input::Stored(&schedule), &mut |_, _| {}, job)?
         } else {
             Outcome::Ignored
         };
@@ -122,7 +117,7 @@ impl Driver {
         let request = Request {
             input: if self.has_feedback { &input.0 } else { &[] },
             has_edges: !self.edges.is_empty(),
-            limit,
+            limit: limit.min(self.job.line.new_choices),
             ..Request::new(seed)
         };
         let plan = self

@@ -1,5 +1,6 @@
 //! What a searching process stores, and what it tells its parent or, without one, the user.
 
+use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
@@ -17,9 +18,9 @@ use modelfuzz_runner::fuzz::flags::{CommandLine, timeout_seconds};
 use modelfuzz_runner::fuzz::journal::Journal;
 use modelfuzz_runner::fuzz::keep_going::FailureSampler;
 use modelfuzz_runner::fuzz::overview::Overview;
-use modelfuzz_runner::fuzz::text_seeds::TextSeeds;
+use modelfuzz_runner::fuzz::seeds::Seeds;
 use modelfuzz_runner::fuzz::verdict::Evidence;
-use modelfuzz_runner::fuzz::{jobs, shutdown};
+use modelfuzz_runner::fuzz::{fork, jobs, shutdown};
 use modelfuzz_runner::json::FailureEntry;
 use modelfuzz_runner::log::{Log, Sample};
 use modelfuzz_runner::{CommandError, Exit, print_message, warn};
@@ -36,7 +37,9 @@ const GRACE_PERIOD: Duration = Duration::from_secs(2);
 
 pub(crate) struct Job {
     pub line: &'static CommandLine,
-    pub seeds: TextSeeds,
+    pub seeds: Seeds,
+    /// The warnings about inputs that did not run.
+    pub skipped_inputs: BTreeSet<String>,
     /// Takes the parent's place, if there is none.
     overview: Option<Overview<'static>>,
     log: Option<Log>,
@@ -44,7 +47,7 @@ pub(crate) struct Job {
     /// The failures so far, or `None` if the first failure ends the run.
     failures: Option<FailureSampler>,
     start: Instant,
-    /// The values of `--runs` and, for servers, `--seconds`. libFuzzer checks them only between executions.
+    /// The values of `--runs` and, for servers and under `-fork`, `--seconds`. libFuzzer checks them only between executions.
     limits: (Option<u64>, Option<Duration>),
     next_progress: Duration,
     next_evidence: Duration,
@@ -57,9 +60,10 @@ impl Job {
         line: &'static CommandLine,
         runtime: Runtime,
         log: Option<Log>,
-        seeds: TextSeeds,
+        seeds: Seeds,
     ) -> Result<Job, CommandError> {
-        let seconds = line.seconds().filter(|_| runtime == Runtime::Processes);
+        let seconds =
+            (line.seconds()).filter(|_| runtime == Runtime::Processes || line.is_fork_child());
         let time = seconds.map(|seconds| Duration::from_secs(seconds.into()));
 
         Ok(Job {
@@ -73,6 +77,7 @@ impl Job {
             next_work: 0,
             line,
             seeds,
+            skipped_inputs: BTreeSet::new(),
             log,
         })
     }
@@ -255,9 +260,11 @@ impl Job {
         explain_requirements(&mut session.runner, &mut session.totals);
 
         // With `-fork` and `-merge`, only child processes execute inputs.
-        if session.totals.ledger().executions > 0 || has_parent() {
+        let has_unchecked = self.seeds.unchecked.unknown().is_some();
+        if session.totals.ledger().executions > 0 || has_parent() || has_unchecked {
             self.send_evidence(session);
         }
+        fork::report(|| fork::Report::Evidence(self.evidence(session)));
         if let Some(overview) = &self.overview {
             overview.print_missing();
         }
@@ -269,7 +276,7 @@ impl Job {
         let unknown = self.overview.as_ref().and_then(Overview::unknown);
         if let Some(reason) = unknown.filter(|_| !shutdown::is_requested()) {
             print_message(reason);
-            report::alert("unknown: the run checked too little");
+            report::alert(report::UNKNOWN);
             exit_without_failure(Exit::Unknown);
         }
     }
@@ -307,9 +314,14 @@ impl Job {
     }
 
     fn send_evidence(&mut self, session: &mut Session<'_>) {
+        self.send(Message::Evidence(self.evidence(session)));
+    }
+
+    fn evidence(&self, session: &mut Session<'_>) -> Box<Evidence> {
         let mut evidence = Evidence::new(session);
-        evidence.skipped_inputs.clone_from(&self.seeds.warnings);
-        self.send(Message::Evidence(Box::new(evidence)));
+        evidence.skipped_inputs.clone_from(&self.skipped_inputs);
+        evidence.unchecked.clone_from(&self.seeds.unchecked);
+        Box::new(evidence)
     }
 }
 

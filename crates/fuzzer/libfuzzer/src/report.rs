@@ -15,11 +15,15 @@ use modelfuzz_report::ReproFile;
 use modelfuzz_runner::bugs::Sighting;
 use modelfuzz_runner::child::{Message, has_parent, send};
 use modelfuzz_runner::fuzz::flags::CommandLine;
+use modelfuzz_runner::fuzz::fork::{self, Report};
 use modelfuzz_runner::{KnownBugs, next_commands, print_message, write_text_beside};
 
 use crate::{input_recorder, signals, signature};
 
 static CONTEXT: OnceLock<Context> = OnceLock::new();
+
+/// The title of an [`alert`] about the verdict "unknown".
+pub(crate) const UNKNOWN: &str = "unknown: the run checked too little";
 
 /// The number of inputs that libFuzzer has passed to the target.
 pub(crate) static INPUTS: AtomicU64 = AtomicU64::new(0);
@@ -65,14 +69,15 @@ pub(crate) fn fail(failure: &Failure, input: &[u8], file: &ReproFile) -> ! {
     let sighting = Sighting::first(failure, file, path.clone());
 
     let commands = next_commands(context.target, &path, &context.options);
-    announce(sighting, &commands);
 
     // ClusterFuzz and scripts expect these lines from libFuzzer.
+    let mut lines = String::new();
     if !context.line.is_quiet() {
-        print_artifact(&path);
-        print_message(signature::markers(&failure.signature));
-        print_message(signature::lines(&failure.signature));
+        lines = artifact_line(&path) + &signature::markers(&failure.signature);
+        lines += &signature::lines(&failure.signature);
     }
+    announce(sighting, &commands, &lines);
+
     if context.line.number::<i32>("print_final_stats").unwrap_or(0) != 0 {
         let inputs = INPUTS.load(Ordering::Relaxed);
         print_message(format_args!("stat::number_of_executed_units: {inputs}\n"));
@@ -83,7 +88,14 @@ pub(crate) fn fail(failure: &Failure, input: &[u8], file: &ReproFile) -> ! {
 /// Has a fuzzing service tell a person about an exit that is no failure, but no pass either. ClusterFuzz files it
 /// with an empty input, and would discard it without these lines.
 pub(crate) fn alert(title: &str) {
-    if CONTEXT.get().is_some_and(|it| it.line.has_service()) {
+    if let Some(context) = CONTEXT.get() {
+        alert_for(context.line, title);
+    }
+}
+
+/// Like [`alert`], in a process that runs no inputs.
+pub(crate) fn alert_for(line: &CommandLine, title: &str) {
+    if line.has_service() {
         let (oracle, detail) = ("modelfuzz", title.to_owned());
         let signature = Signature { oracle, detail };
         print_message(signature::markers(&signature) + &signature::lines(&signature));
@@ -107,8 +119,7 @@ pub(crate) fn leak(input: Result<Vec<u8>, String>) -> ! {
                 report: Some(report),
                 ..Sighting::fatal(&file, path.clone())
             };
-            announce(sighting, "");
-            print_artifact(&path);
+            announce(sighting, "", &artifact_line(&path));
         }
         Err(error) => {
             input_recorder::discard();
@@ -144,22 +155,25 @@ fn store(kind: &str, input: &[u8], file: &ReproFile, report: &str) -> String {
     path
 }
 
-/// Sends a failure to the parent, or else prints it with the commands to run next.
-fn announce(sighting: Sighting, commands: &str) {
-    let text = sighting.text(&context().known_bugs);
+/// Sends a failure to the parent, or else prints it with the commands to run next. The last `lines` are always printed.
+fn announce(sighting: Sighting, commands: &str, lines: &str) {
+    let text = format!("\n{}{commands}", sighting.text(&context().known_bugs));
+    fork::report(|| Report::Failure(format!("{text}{lines}")));
+
     let sent = send(&Message::Failures(sighting)).and_then(|()| send(&Message::Done));
     if !has_parent() || sent.is_err() {
-        print_message(format_args!("\n{text}{commands}"));
+        print_message(text);
     }
+    print_message(lines);
 }
 
 /// Names a new artifact in libFuzzer's words.
-fn print_artifact(path: &str) {
+fn artifact_line(path: &str) -> String {
     let artifacts = &context().line.artifacts;
-    if !artifacts.files().iter().any(|file| file == Path::new(path)) {
-        print_message(format_args!(
-            "artifact_prefix='{}'; Test unit written to {path}\n",
-            artifacts.prefix()
-        ));
+    if artifacts.files().iter().any(|file| file == Path::new(path)) {
+        return String::new();
     }
+
+    let prefix = artifacts.prefix();
+    format!("artifact_prefix='{prefix}'; Test unit written to {path}\n")
 }

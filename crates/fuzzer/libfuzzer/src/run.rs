@@ -13,13 +13,13 @@ use modelfuzz_pipeline::Session;
 use modelfuzz_report::{join_options, split_options};
 use modelfuzz_runner::child::{self, has_parent};
 use modelfuzz_runner::fuzz::flags::{CommandLine, OPTIONS_VARIABLE, Parsed, timeout_seconds};
-use modelfuzz_runner::fuzz::text_seeds::TextSeeds;
+use modelfuzz_runner::fuzz::seeds::Seeds;
 use modelfuzz_runner::fuzz::{
-    fork, minimize_crash, recorded_input, shutdown, standard_error, supervised,
+    foreign_seeds, fork, minimize_crash, recorded_input, shutdown, standard_error, supervised,
 };
 use modelfuzz_runner::log::Log;
 use modelfuzz_runner::{
-    Activity, CommandError, Console, Settings, Stream, dictionary, directory,
+    Activity, CommandError, Console, Exit, Settings, Stream, dictionary, directory,
     is_test_panic_requested, json, not_there, print_message, test_panic, warn,
 };
 
@@ -121,7 +121,11 @@ fn dispatch(
         return Err(not_there(missing));
     }
 
-    if let Some(path) = variable(fmt::PATH_VARIABLE) {
+    let formatted = variable(fmt::PATH_VARIABLE);
+    if formatted.is_some() || line.minimizes() {
+        line.allow_binary_files(target)?;
+    }
+    if let Some(path) = formatted {
         fmt::write(target, &line, Path::new(&path))?;
 
         // LeakSanitizer's exit handler would fail if the input leaks.
@@ -138,12 +142,19 @@ fn dispatch(
         let needs_parent = line.jobs > 1 || line.keep_going || line.prints_json;
         if needs_parent || line.follows_up && !line.has_children {
             choose_seed(&mut line);
-            return supervised::run(target, &line, &arguments[1..]);
+            return supervised::run(target, &mut line, &arguments[1..]);
+        }
+        if line.forks() {
+            return run_forked(&line, &arguments[1..]);
         }
     }
 
-    if let Some(code) = fork::check_corpus(&line, arguments)? {
-        return Ok(code);
+    // A job for a single file answers to its parent alone.
+    if let Some(directory) = variable(fork::REPORTS_VARIABLE)
+        && !line.forks()
+        && line.artifacts.files().is_empty()
+    {
+        fork::begin_report(directory.as_ref())?;
     }
     if line.number::<u8>("close_fd_mask").is_some() {
         standard_error::keep();
@@ -152,6 +163,17 @@ fn dispatch(
     choose_seed(&mut line);
     turn_off_value_profile(&mut line);
     Ok(engine::run(&prepare(target, line)?.arguments))
+}
+
+fn run_forked(line: &CommandLine, arguments: &[OsString]) -> Result<ExitCode, CommandError> {
+    Ok(match fork::run(line, arguments)? {
+        fork::Ending::Exited(code) => code.into(),
+        fork::Ending::Unknown(reason) => {
+            print_message(reason);
+            report::alert_for(line, report::UNKNOWN);
+            Exit::Unknown.into()
+        }
+    })
 }
 
 /// Reads options from the environment, falling back to `NAME.modelfuzz` next to the binary. In that
@@ -286,13 +308,20 @@ fn prepare(
         warn_about_disabled_choices(target, settings);
     }
 
-    let seeds = TextSeeds::convert(target, &mut line)?;
-    for warning in &seeds.warnings {
-        warn(warning);
+    let mut seeds = Seeds::read(target, &mut line)?;
+    let is_alone = !has_parent() && line.answers_for_seeds();
+    if is_alone && foreign_seeds::find_failure(target, &line, &mut seeds)? {
+        signals::exit(line.failure_code());
     }
+    seeds.hand_over(&mut line)?;
 
     let (line, runtime) = (&*Box::leak(line), target.description().runtime);
     let mut session = start(target, line)?;
+
+    // Files that the user has named run as they would in `replay`.
+    if line.artifacts.files().is_empty() {
+        seeds.note_objections(&session);
+    }
     shutdown::set_timeout_for(runtime);
     let mut job = Job::new(line, runtime, log, seeds)?;
 
@@ -304,7 +333,7 @@ fn prepare(
     }
 
     if line.directories.is_some() || has_parent() {
-        let capacity = settings.options.max_choices.saturating_mul(CHOICE_BYTES);
+        let capacity = (line.settings.options.max_choices).saturating_mul(CHOICE_BYTES);
         input_recorder::install(line.artifacts.clone(), capacity, session.template.text());
     }
     report::install(target, line, session.template.clone());
@@ -326,7 +355,8 @@ fn start(
     let _activity = (line.follows_up).then(|| Activity::start("starting the system"));
     let mut session = Session::new(target, line.settings.clone())?;
 
-    let has_verdict = matches!(line.scope, Some(Scope::Sample | Scope::Search));
+    let has_verdict =
+        matches!(line.scope, Some(Scope::Sample | Scope::Search)) || line.is_fork_child();
     if has_verdict {
         session.require_verdict()?;
     }

@@ -12,7 +12,6 @@ use modelfuzz_engine::search::{Input, Plan, Recorder, Request, Search};
 use modelfuzz_engine::totals::Totals;
 use modelfuzz_report::ReproFile;
 
-use crate::corpus::Rank;
 use crate::helpers::Queue;
 use crate::statics::SecondOpinion;
 use crate::{Budget, Found, Helpers, Record, Reporter, Settings, Spent, determinism};
@@ -95,11 +94,7 @@ impl<'t> Session<'t> {
     }
 
     /// Forgets all executions so far, so that a seed gives the same schedules as in a new session.
-    ///
-    /// # Errors
-    ///
-    /// Fails like [`Runner::new`].
-    pub fn restart(&mut self) -> Result<(), SetUpError> {
+    pub(crate) fn restart(&mut self) -> Result<(), SetUpError> {
         (self.search, self.totals) = new_search(&mut self.runner, &self.settings)?;
         Ok(())
     }
@@ -264,26 +259,13 @@ impl<'t> Session<'t> {
         })
     }
 
-    /// Checks a schedule of a corpus for a regression, as quickly as its rank allows. Returns `None` if it has a
-    /// [disabled choice](Search::disabled_choice).
-    ///
-    /// # Errors
-    ///
-    /// Fails like [`Runner::run`].
-    pub fn replay(
-        &mut self,
-        mut schedule: Schedule,
-        rank: Rank,
-        reporter: &mut dyn Reporter,
-    ) -> Result<Option<Outcome>, SetUpError> {
-        schedule.0.truncate(self.settings.options.max_choices);
-        if self.search.disabled_choice(&schedule).is_some() {
-            return Ok(None);
+    /// Raises the limit of choices, so that a stored schedule runs whole and its failure's file says so.
+    pub fn allow(&mut self, schedule: &Schedule) {
+        if schedule.0.len() > self.settings.options.max_choices {
+            self.settings = self.settings.allowing(schedule);
+            self.runner.allow_choices(schedule.0.len());
+            self.template.options = self.settings.file_args(self.runner.target());
         }
-
-        let mut plan = Plan::replay(schedule, rank == Rank::Own);
-        let outcome = self.run(Input::Planned(&mut plan), &mut |_, _| {}, reporter)?;
-        Ok(Some(outcome))
     }
 
     /// Counts a known failure, or reports a new one.

@@ -8,6 +8,7 @@ use std::process::ExitCode;
 use clap::error::{ContextKind, ErrorKind};
 use modelfuzz_core::TargetError;
 use modelfuzz_engine::execution::SetUpError;
+use modelfuzz_pipeline::corpus::ReadError;
 use modelfuzz_report::printable;
 use modelfuzz_spec::LoadError;
 use modelfuzz_tla::shorten;
@@ -139,6 +140,12 @@ fn summarize(error: &clap::Error) -> String {
 impl From<clap::Error> for CommandError {
     fn from(error: clap::Error) -> CommandError {
         CommandError::Arguments(error)
+    }
+}
+
+impl From<ReadError> for CommandError {
+    fn from(error: ReadError) -> CommandError {
+        CommandError::usage(error.to_string())
     }
 }
 

@@ -13,7 +13,7 @@ use modelfuzz_tla::shorten;
 
 use crate::options::add_recorded_options;
 use crate::schedule_files::{
-    head_beside, is_named_text, not_a_schedule, parse_text, read_bytes, read_repro_file, text_path,
+    head_beside, is_named_text, not_a_schedule, read_bytes, read_repro_file, text_path,
 };
 use crate::{CommandError, Console, ExecutionArgs, KnownBugs, Needs, ReproFile, Runner, Settings};
 
@@ -71,13 +71,11 @@ impl Input {
             .then(|| ReproFile::from_text(&bytes, &text_format))
             .transpose()
             .map_err(|error| not_a_schedule(path, error))?;
-        let schedule = to_schedule(
-            path,
-            &bytes,
-            recorded.as_ref(),
-            settings.options.max_choices,
-            console,
-        )?;
+
+        // The target's own limit is for new schedules.
+        let limit = args.choices.unwrap_or(usize::MAX);
+        let schedule = to_schedule(path, &bytes, recorded.as_ref(), limit, console)?;
+        let settings = settings.allowing(&schedule);
 
         let beside = text_beside(path, &bytes, &text_format);
         if recorded.is_none() && beside.is_none() && head_beside_calls(path, &bytes).is_some() {
@@ -175,33 +173,6 @@ impl Input {
         }
         error
     }
-}
-
-/// Reads the choices to execute from a file, printing a note if part of it is ignored.
-pub(crate) fn read_schedule(
-    target: &dyn Target,
-    path: &str,
-    options: &Options,
-    console: &mut Console<'_>,
-) -> Result<Schedule, CommandError> {
-    let bytes = read_bytes(path)?;
-    parse_head(target, path, &bytes)?;
-
-    let profile = target.profile(options)?;
-    let recorded = parse_text(path, &bytes, &TextFormat::new(target, &profile))?;
-    let recorded = recorded.map(|file| file.with_size_in_schedule(options));
-    let schedule = to_schedule(
-        path,
-        &bytes,
-        recorded.as_ref(),
-        options.max_choices,
-        console,
-    )?;
-
-    if let Some(disabled) = profile.disabled.describe_in(&schedule.0) {
-        writeln!(console.err, "warning: {path}: {disabled}")?;
-    }
-    Ok(schedule)
 }
 
 /// Parses the file's header comments, if any. Fails if the file belongs to another target.

@@ -1,14 +1,12 @@
 //! `replay DIRECTORY`: checks a corpus as `cargo test` does, best first, until a schedule fails.
 
 use modelfuzz_core::Target;
-use modelfuzz_engine::verdict::Scope;
-use modelfuzz_pipeline::corpus::Rank;
+use modelfuzz_pipeline::corpus::Replayer;
 use modelfuzz_pipeline::{self as pipeline, Session};
 use modelfuzz_report::{counted, printable};
 
-use crate::input::read_schedule;
 use crate::json::{self, FailureEntry};
-use crate::schedule_files::seeds_in;
+use crate::schedule_files::list_corpus;
 use crate::{Activity, CommandError, Console, Exit, Outcome, ReplayArgs, next_commands};
 
 /// Runs the command.
@@ -26,45 +24,42 @@ pub(crate) fn run(target: &dyn Target, args: &ReplayArgs, console: &mut Console<
         )));
     }
 
-    let mut paths = seeds_in(directory)?;
-    paths.sort_by_cached_key(|path| Rank::of(path));
-    if paths.is_empty() {
-        return Err(CommandError::usage(format!("{directory} has no schedules")));
-    }
-
-    let activity = Activity::for_schedules("replaying", paths.len());
-    let mut session = Session::new(target, args.execution.to_search_args().settings(target)?)?;
-    let options = session.settings.replay_args(target);
+    let entries = list_corpus(directory)?;
+    let activity = Activity::for_schedules("replaying", entries.len());
+    let settings = args.execution.to_search_args().settings(target)?;
+    let mut replayer = Replayer::new(Session::new(target, settings)?);
 
     let mut count = 0;
-    for (index, path) in paths.iter().enumerate() {
+    for (index, entry) in entries.iter().enumerate() {
         activity.set_count(index as u64);
-        let schedule = read_schedule(target, path, &session.settings.options, console)?;
-
-        match session.replay(schedule, Rank::of(path), &mut ())? {
-            Some(pipeline::Outcome::Failed(found)) => {
-                let (failure, file) = (&found.failure, &found.file);
-                json::add_failure(|| {
-                    FailureEntry::new(failure, &file.schedule, &file.text_format, Some(path))
-                });
-
-                let commands = next_commands(target.name(), path, &options);
-                let report = printable(&found.failure.to_string());
-                write!(console.out, "{report}{commands}")?;
-                return Ok(Exit::Failure);
-            }
-            Some(_) => count += 1,
-            None => writeln!(console.err, "skipping {path}, which has a disabled choice")?,
+        let Some(file) = replayer.read(entry)? else {
+            continue;
+        };
+        if let Some(reason) = (replayer.session_for(entry, &file)?).objection(&file.schedule) {
+            replayer.unchecked.add(entry, &reason);
+            continue;
         }
+
+        if let pipeline::Outcome::Failed(found) = replayer.check(entry, &file, &mut ())? {
+            let (failure, file, path) = (&found.failure, &found.file, entry.path.to_string_lossy());
+            json::add_failure(|| {
+                FailureEntry::new(failure, &file.schedule, &file.text_format, Some(&path))
+            });
+
+            let options = replayer.session().settings.replay_args(target);
+            let commands = next_commands(target.name(), &path, &options);
+            write!(console.out, "{}{commands}", printable(&failure.to_string()))?;
+            return Ok(Exit::Failure);
+        }
+        count += 1;
     }
 
-    let unknown = match count {
-        0 => Some("unknown: every schedule was skipped\n".to_owned()),
-        _ => session.totals.ledger().unknown(Scope::Schedules),
-    };
-    if let Some(reason) = unknown {
+    if let Some(reason) = replayer.unknown() {
         console.explain(reason)?;
         return Ok(Exit::Unknown);
+    }
+    if count == 0 {
+        return Err(CommandError::usage(format!("{directory} has no schedules")));
     }
 
     writeln!(console.out, "no failure in {}", counted(count, "schedule"))?;

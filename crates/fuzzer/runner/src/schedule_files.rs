@@ -9,6 +9,7 @@ use modelfuzz_core::Target;
 use modelfuzz_core::schedule::Schedule;
 use modelfuzz_core::schedule::fault::FaultTable;
 use modelfuzz_core::schedule::text::TextFormat;
+use modelfuzz_pipeline::corpus::{self, Entry, is_schedule};
 use modelfuzz_report::file_name;
 
 use crate::output::not_created;
@@ -22,15 +23,6 @@ pub(crate) const SHA1_DIGITS: usize = 40;
 
 pub(crate) fn not_a_schedule(path: &str, error: impl Display) -> CommandError {
     CommandError::usage(format!("{path} is not a schedule: {error}"))
-}
-
-/// Parses a text schedule in a corpus. Returns `None` for a binary one.
-pub(crate) fn parse_text(
-    path: &str,
-    bytes: &[u8],
-    format: &TextFormat,
-) -> Result<Option<ReproFile>, CommandError> {
-    ReproFile::from_bytes(path.as_ref(), bytes, format).map_err(|error| not_a_schedule(path, error))
 }
 
 /// Returns whether a file that the user has named must be a text schedule. Unlike a corpus, it holds no other text.
@@ -77,9 +69,9 @@ pub(crate) fn is_unrecorded_artifact(path: &Path, has_text_file: bool) -> bool {
     has_kind(path, "killed-") || !has_text_file && has_artifact_name(path)
 }
 
-/// Returns whether a libFuzzer input is known to have failed.
+/// Returns whether a schedule is known to have failed.
 pub(crate) fn has_failed_before(path: &Path) -> bool {
-    let head = head_beside(&path.to_string_lossy());
+    let head = read_head(path).or_else(|| head_beside(&path.to_string_lossy()));
     is_unrecorded_artifact(path, head.is_some()) || head.is_some_and(|head| head.failure.is_some())
 }
 
@@ -112,30 +104,37 @@ pub(crate) fn read_bytes(path: &str) -> Result<Vec<u8>, CommandError> {
     Ok(bytes)
 }
 
-/// Lists a directory's files by name, skipping subdirectories and files that describe other files.
-pub(crate) fn files_in(directory: &str) -> Result<Vec<String>, CommandError> {
+/// Lists the files of a corpus, best first.
+pub(crate) fn list_corpus(directory: impl AsRef<Path>) -> Result<Vec<Entry>, CommandError> {
+    let directory = directory.as_ref();
+    corpus::list(directory).map_err(|error| {
+        let name = directory.display();
+        CommandError::usage(format!("could not read the directory {name}: {error}"))
+    })
+}
+
+/// Lists the schedules in a directory of failures by name, skipping subdirectories and files that describe other files.
+pub(crate) fn failures_in(
+    directory: &str,
+    faults: FaultTable,
+) -> Result<Vec<String>, CommandError> {
     let failed =
         |error| CommandError::usage(format!("could not read the directory {directory}: {error}"));
 
     let mut files = Vec::new();
     for entry in fs::read_dir(directory).map_err(failed)? {
         let file = entry.map_err(failed)?.path();
-        if file.is_file() && !is_description(&file) {
-            files.push(file.to_string_lossy().into_owned());
+        let path = file.to_string_lossy().into_owned();
+
+        // The caller reports a file that cannot be read.
+        let is_other = || read_bytes(&path).is_ok_and(|it| !is_schedule(&file, &it, faults));
+        if file.is_file() && !is_description(&file) && !is_other() {
+            files.push(path);
         }
     }
 
     files.sort();
     Ok(files)
-}
-
-/// Like [`files_in`], but includes the subdirectories that libFuzzer would read.
-pub(crate) fn seeds_in(directory: &str) -> Result<Vec<String>, CommandError> {
-    let mut seeds = files_in(directory)?;
-    for subdirectory in subdirectories(directory) {
-        seeds.extend(seeds_in(&subdirectory)?);
-    }
-    Ok(seeds)
 }
 
 /// Lists the subdirectories that are neither hidden nor symbolic links, by name.
@@ -267,13 +266,40 @@ pub(crate) fn write_schedule(path: &Path, schedule: &Schedule) -> Result<(), Com
     write_new(path, &schedule.to_bytes())
 }
 
-/// Writes the copy of a text schedule into a corpus, which may have a different one with this name.
-pub(crate) fn write_copy(path: &Path, bytes: &[u8]) -> Result<(), CommandError> {
-    if fs::read(path).is_ok_and(|other| other != bytes) {
-        let name = format!("{:.8}-{}", file_name(bytes), files::name(path));
-        return write_new(&path.with_file_name(name), bytes);
+/// Copies a file from one corpus to the same place in another, which may have a different file there. Returns whether the
+/// copy is new.
+pub(crate) fn copy_into_corpus(
+    file: &Path,
+    from: &Path,
+    into: &Path,
+) -> Result<bool, CommandError> {
+    let mut copy = into.join(file.strip_prefix(from).expect("the corpus has the file"));
+    files::create_directory(files::directory(&copy))?;
+
+    // The corpus may be untrusted, so a link must not get a private file published.
+    #[cfg(unix)]
+    if file.is_symlink() {
+        let is_free = copy.symlink_metadata().is_err();
+        let target = fs::canonicalize(file).or_else(|_| fs::read_link(file))?;
+        if is_free {
+            std::os::unix::fs::symlink(target, &copy).map_err(|it| not_created(&copy, &it))?;
+        }
+        return Ok(is_free);
     }
-    write_new(path, bytes)
+    if !file.is_file() {
+        return Ok(false);
+    }
+
+    let bytes = fs::read(file).map_err(|error| CommandError::unreadable(file, error))?;
+    if fs::read(&copy).is_ok_and(|other| other != bytes) {
+        // The start and the end of a name say what kind of file it is.
+        let (stem, hash) = (file.file_stem().unwrap_or_default(), file_name(&bytes));
+        copy.set_file_name(format!("{}.{hash:.8}", stem.display()));
+        copy.add_extension(file.extension().unwrap_or_default());
+    }
+
+    let is_new = !copy.exists();
+    write_new(&copy, &bytes).map(|()| is_new)
 }
 
 /// Writes a new file. An existing identical file is not an error.

@@ -1,15 +1,13 @@
 //! Replays the target's corpus, so that a long search guards every later change.
 
-use std::path::{Path, PathBuf};
-use std::{fs, io};
+use std::path::Path;
 
-use modelfuzz_core::schedule::Schedule;
 use modelfuzz_engine::prune::default_budget;
-use modelfuzz_engine::verdict::Scope;
-use modelfuzz_pipeline::corpus::Rank;
-use modelfuzz_pipeline::{Helpers, Outcome, Session};
-use modelfuzz_report::{ReproFile, counted, join_options, printable};
+use modelfuzz_pipeline::corpus::{self, Entry, File, Rank, Replayer};
+use modelfuzz_pipeline::{Helpers, Outcome, Session, Settings};
+use modelfuzz_report::{counted, printable};
 
+use super::project::Project;
 use super::running::Stage;
 use super::{RunningTest, TestError, failure};
 
@@ -19,154 +17,147 @@ pub struct Corpus {
     pub count: usize,
     /// A line for each directory.
     pub notes: Vec<String>,
-    pub warnings: Vec<String>,
 }
 
-/// Replays the committed corpus, and then the start of the one that fuzz runs write. Neither needs to exist.
+/// Replays the committed corpus, and then the start of the one that fuzz runs write. Neither needs to exist. Returns a
+/// session for the search.
 ///
 /// # Errors
 ///
 /// Returns the first failure, or says why a file cannot be checked.
-pub fn replay_all(
+pub fn replay_all<'t>(
     test: &mut RunningTest,
-    session: &mut Session<'_>,
+    session: Session<'t>,
     helpers: &mut dyn Helpers,
-) -> Result<Corpus, TestError> {
-    let (root, target) = (project_root(), session.runner.target());
+) -> Result<(Corpus, Session<'t>), TestError> {
+    let (project, name) = (Project::find(), session.runner.target().name());
+    let mut replay = Replay {
+        budget: default_budget(session.runner.target().description().runtime),
+        settings: session.settings.clone(),
+        replayer: Replayer::new(session),
+        corpus: Corpus::default(),
+        test,
+        helpers,
+    };
 
-    // The second directory grows with every run, and must not slow the test down without end.
-    let budget = default_budget(target.description().runtime);
-    let mut corpus = Corpus::default();
-    for (parent, budget) in [("corpus", u64::MAX), ("fuzz/corpus", budget)] {
-        let directory = root.join(parent).join(target.name());
+    for (parent, is_committed) in [("corpus", true), ("fuzz/corpus", false)] {
+        let directory = project.root.join(parent).join(name);
         if directory.is_dir() {
-            corpus.replay(test, session, helpers, &directory, budget)?;
+            replay.directory(&directory, is_committed)?;
         }
     }
 
-    if corpus.count > 0 {
-        if let Some(reason) = session.totals.ledger().unknown(Scope::Schedules) {
-            return Err(TestError::Unknown(failure::with_undecided(
-                test, session, reason,
-            )));
-        }
-
-        // A seed gives the same new schedules with any corpus.
-        session.restart()?;
+    if let Some(reason) = replay.replayer.unknown() {
+        let reason = failure::with_undecided(replay.test, replay.replayer.session(), reason);
+        return Err(TestError::Unknown(reason));
     }
-    Ok(corpus)
+    if let Some(reason) = project.misplaced_corpus(name) {
+        return Err(TestError::Unknown(reason));
+    }
+    Ok((replay.corpus, replay.replayer.into_session()?))
 }
 
-impl Corpus {
-    /// Replays a directory, until its generated files have used up a `budget` of work or their share of the time.
-    fn replay(
-        &mut self,
-        test: &mut RunningTest,
-        session: &mut Session<'_>,
-        helpers: &mut dyn Helpers,
-        directory: &Path,
-        budget: u64,
-    ) -> Result<(), TestError> {
-        let name = printable(&directory.to_string_lossy());
-        let mut paths = Vec::new();
-        add_files(directory, &mut paths)
-            .map_err(|error| TestError::Setup(format!("could not read {name}: {error}")))?;
-        paths.sort_by_cached_key(|path| (Rank::of(path), path.clone()));
+struct Replay<'a, 't> {
+    test: &'a mut RunningTest,
+    helpers: &'a mut dyn Helpers,
+    replayer: Replayer<'t>,
+    /// The test's settings, which are also those of its helpers.
+    settings: Settings,
+    /// The work for the files that fuzz runs have left behind.
+    budget: u64,
+    corpus: Corpus,
+}
 
-        let (time, before) = (test.limit.for_corpus(test.start), self.count);
-        let (mut work, mut left_out) = (0, String::new());
-        for (index, path) in paths.iter().enumerate() {
-            let rank = Rank::of(path);
-            if rank != Rank::Own && (work >= budget || time.is_late()) {
-                left_out = if work >= budget {
-                    "; to select the best, prune it with `merge`".to_owned()
+impl Replay<'_, '_> {
+    /// Replays a directory. Unless it is committed, it grows with every run and must not slow the test down without end,
+    /// so the files that searches have added get only a budget and a share of the time.
+    fn directory(&mut self, directory: &Path, is_committed: bool) -> Result<(), TestError> {
+        let name = printable(&directory.to_string_lossy());
+        let entries = corpus::list(directory)
+            .map_err(|error| TestError::Setup(format!("could not read {name}: {error}")))?;
+
+        let time = self.test.limit.for_corpus(self.test.start);
+        let (mut count, mut work, mut skipped, mut reason) = (0, 0, 0, "");
+        for (index, entry) in entries.iter().enumerate() {
+            let is_optional = !is_committed && entry.rank == Rank::Found;
+            if is_optional && (work >= self.budget || time.is_late()) {
+                skipped += entries.len() - index;
+                reason = if work >= self.budget {
+                    "; to select the best, prune it with `merge`"
                 } else {
-                    ", in half of the time limit".to_owned()
+                    ", in half of the time limit"
                 };
                 break;
             }
-            test.show(format!(
-                "replaying {name}, {} of {}",
-                index + 1,
-                paths.len()
-            ));
 
-            let schedule = self.read(session, path)?;
-            let origin = format!("with {}", printable(&path.to_string_lossy()));
-            test.enter(Stage::Searching(origin.clone()));
+            let total = entries.len();
+            (self.test).show(format!("replaying {name}, {} of {total}", index + 1));
+            let Some(file) = self.replayer.read(entry).map_err(TestError::setup)? else {
+                continue;
+            };
 
-            match session.replay(schedule, rank, test)? {
-                Some(Outcome::Failed(found)) => {
-                    return Err(failure::report_new(
-                        test, session, *found, &origin, None, helpers,
-                    ));
+            let session = self.replayer.session_for(entry, &file)?;
+            match session.objection(&file.schedule) {
+                None => (count, work) = (count + 1, work + self.file(entry, &file)?),
+                Some(_) if is_optional => {
+                    (skipped, reason) = (skipped + 1, "; the others have disabled choices");
                 }
-                Some(_) => (self.count, work) = (self.count + 1, work + session.search.work()),
-                None => left_out = "; the others have disabled choices".to_owned(),
+                Some(objection) => self.replayer.unchecked.add(entry, &objection),
             }
         }
 
-        let all = counted(paths.len(), "schedule");
-        match self.count - before {
-            _ if paths.is_empty() => {}
-            count if count == paths.len() => self.notes.push(format!("replayed {all} in {name}")),
-            count => (self.notes).push(format!("replayed {count} of {all} in {name}{left_out}")),
+        self.corpus.count += count;
+        let (all, notes) = (counted(count + skipped, "schedule"), &mut self.corpus.notes);
+        match (count, skipped) {
+            (0, 0) => {}
+            (_, 0) => notes.push(format!("replayed {all} in {name}")),
+            _ => notes.push(format!("replayed {count} of {all} in {name}{reason}")),
         }
         Ok(())
     }
 
-    /// Reads a schedule, which runs with the test's settings.
-    fn read(&mut self, session: &Session<'_>, path: &Path) -> Result<Schedule, TestError> {
-        let name = printable(&path.to_string_lossy());
-        let unusable = |error| TestError::Setup(format!("could not replay {name}: {error}"));
-        let bytes = fs::read(path).map_err(|error| unusable(error.to_string()))?;
+    /// Replays a file, and returns its work.
+    fn file(&mut self, entry: &Entry, file: &File) -> Result<u64, TestError> {
+        let before = self.replayer.session().runner.work_of_choices();
+        match file.own_settings {
+            Some(_) => self.check_with_own_settings(entry, file)?,
+            None => self.check(entry, file)?,
+        }
+        Ok(self.replayer.session().runner.work_of_choices() - before)
+    }
 
-        let limit = session.settings.options.max_choices;
-        let text = ReproFile::from_bytes(path, &bytes, &session.template.text_format);
-        let Some(file) = text.map_err(|error| unusable(error.to_string()))? else {
-            return Ok(Schedule::from_bytes(&bytes, limit));
+    /// Runs a file, and minimises and stores its failure.
+    fn check(&mut self, entry: &Entry, file: &File) -> Result<(), TestError> {
+        let origin = format!("with {}", entry.name());
+        self.test.enter(Stage::Searching(origin.clone()));
+        let Outcome::Failed(found) = self.replayer.check(entry, file, self.test)? else {
+            return Ok(());
         };
 
-        let file = file.with_size_in_schedule(&session.settings.options);
-        if !file.options.is_empty() {
-            let options = printable(&join_options(&file.options));
-            (self.warnings).push(format!("{name} ran without its options: {options}"));
-        }
-        if file
-            .node_count()
-            .is_ok_and(|it| it.is_some_and(|it| it != session.settings.options.nodes))
-        {
-            (self.warnings).push(format!("{name} ran without its `# nodes` line"));
-        }
-        if file.schedule.0.len() > limit {
-            (self.warnings).push(format!("only the first {limit} choices of {name} ran"));
-        }
-        Ok(file.schedule)
+        // The helpers would cut a schedule that is longer than the test's own.
+        let session = self.replayer.session();
+        let helpers: &mut dyn Helpers = if session.settings == self.settings {
+            self.helpers
+        } else {
+            &mut ()
+        };
+        Err(failure::report_new(
+            self.test, session, *found, &origin, None, helpers,
+        ))
     }
-}
 
-/// Returns the nearest directory with a cargo-fuzz package, relative to the current one. That is where `modelfuzz run`
-/// keeps its corpora.
-fn project_root() -> PathBuf {
-    let current = std::env::current_dir().unwrap_or_default();
-    let mut ancestors = current.ancestors();
-    let levels = ancestors.position(|it| it.join("fuzz/Cargo.toml").is_file());
-    PathBuf::from_iter(std::iter::repeat_n("..", levels.unwrap_or(0)))
-}
+    /// Runs a file like a stored failure. The test's other jobs lack its settings, so they could not minimise it.
+    fn check_with_own_settings(&mut self, entry: &Entry, file: &File) -> Result<(), TestError> {
+        self.test.enter(Stage::Stored(entry.name()));
+        let Outcome::Failed(found) = self.replayer.check(entry, file, &mut ())? else {
+            return Ok(());
+        };
 
-/// Lists the files in a directory and its subdirectories, except hidden ones such as `.gitattributes`.
-fn add_files(directory: &Path, paths: &mut Vec<PathBuf>) -> io::Result<()> {
-    for entry in fs::read_dir(directory)? {
-        let entry = entry?;
-        if entry.file_name().to_string_lossy().starts_with('.') {
-            continue;
-        }
-
-        if entry.file_type()?.is_dir() {
-            add_files(&entry.path(), paths)?;
-        } else if entry.path().is_file() {
-            paths.push(entry.path());
-        }
+        let session = self.replayer.session();
+        let explanation = (session.settings).explain(&mut session.runner, &file.schedule)?;
+        Err(TestError::Failure {
+            signature: found.failure.signature.to_string(),
+            explanation: failure::report_stored(self.test, explanation, "", &entry.path),
+        })
     }
-    Ok(())
 }

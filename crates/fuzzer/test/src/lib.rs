@@ -8,6 +8,7 @@ mod failure;
 #[cfg(target_os = "linux")]
 mod job;
 mod limit;
+mod project;
 mod reports;
 mod running;
 mod search;
@@ -157,8 +158,8 @@ impl<'a> Test<'a> {
     ///
     /// If time runs out while a failure is being minimised, the test stores and reports the shortest
     /// schedule so far. A failure that is found late still gets a tenth of `time` for minimising.
-    /// The test never interrupts an execution, replays all stored schedules, and tries at least one
-    /// new schedule unless `time` is zero. The corpus gets at most half of the time.
+    /// The test never interrupts an execution, replays all stored schedules and the committed corpus, and tries at least
+    /// one new schedule unless `time` is zero. The corpus that fuzz runs write gets at most half of the time.
     pub fn time(mut self, time: Duration) -> Self {
         self.parameters.limit = Limit::Time(time);
         self

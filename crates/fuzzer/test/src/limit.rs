@@ -35,7 +35,7 @@ impl Limit {
         budget
     }
 
-    /// Returns the budget for replaying corpora, which leave half of the time to the search.
+    /// Returns the budget for replaying the corpus of fuzz runs, which leaves half of the time to the search.
     pub fn for_corpus(self, start: Instant) -> Budget {
         let mut budget = Budget::default();
         if let Limit::Time(time) = self

@@ -27,16 +27,17 @@ pub fn run(
     test.show("starting the system".to_owned());
     test.enter(Stage::Starting);
     let before = test.start.elapsed();
-    let session = &mut Session::new(target, parameters.settings(target)?)?;
+    let session = Session::new(target, parameters.settings(target)?)?;
     helpers.note_set_up(test.start.elapsed() - before);
     if parameters.expected.is_none() {
         session.require_verdict()?;
     }
 
-    let corpus = match test.failures {
+    let (corpus, mut session) = match test.failures {
         Some(_) => corpus::replay_all(test, session, helpers)?,
-        None => corpus::Corpus::default(),
+        None => (corpus::Corpus::default(), session),
     };
+    let session = &mut session;
     let preparation = test.start.elapsed();
 
     session.checks_determinism = true;

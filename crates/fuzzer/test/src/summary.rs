@@ -84,7 +84,7 @@ impl Summary {
             features: statistics.features,
             calls,
             missing_actions: missing_actions.into_iter().map(str::to_owned).collect(),
-            warnings: [corpus.warnings, totals.warnings(), warnings_about_statics()].concat(),
+            warnings: [totals.warnings(), warnings_about_statics()].concat(),
             table: totals.text(),
             notes,
         }

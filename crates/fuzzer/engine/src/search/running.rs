@@ -25,8 +25,6 @@ pub enum Input<'a> {
     Planned(&'a mut Plan),
     /// A schedule from elsewhere. The search can then continue from its states.
     Stored(&'a Schedule),
-    /// One that an earlier search has passed. Like a plan, it only sometimes gets a stable phase.
-    Loaded(&'a Schedule),
 }
 
 impl Input<'_> {
@@ -34,7 +32,7 @@ impl Input<'_> {
     pub fn schedule(&self) -> &Schedule {
         match self {
             Input::Planned(plan) => plan.schedule(),
-            Input::Stored(schedule) | Input::Loaded(schedule) => schedule,
+            Input::Stored(schedule) => schedule,
         }
     }
 }
@@ -116,17 +114,17 @@ impl Search {
         record: &mut Recorder<'_>,
         observer: &mut dyn Observer,
     ) -> Result<Option<Failure>, SetUpError> {
-        let (mut stored, is_loaded) = (None, matches!(input, Input::Loaded(_)));
+        let mut stored = None;
         let plan = match input {
             Input::Planned(plan) => &mut **plan,
-            Input::Stored(schedule) | Input::Loaded(schedule) => {
+            Input::Stored(schedule) => {
                 let length = schedule.0.len().min(runner.options().max_choices);
                 if length > 0 {
                     self.share.mature();
                     self.drawer.lengths_of(&schedule.0).admit(length);
                 }
                 stored.insert(Plan {
-                    needs_stable_phase: !is_loaded,
+                    needs_stable_phase: true,
                     ..Plan::fixed(schedule.0[..length].to_vec(), Mode::Stored)
                 })
             }

@@ -8,12 +8,14 @@ use std::process::Command;
 use std::time::Duration;
 
 use modelfuzz::{
-    ChoiceKind, Context, Node, NodeId, Operation, Schedule, Simulation, SpecFiles, Summary,
-    TestError,
+    AdapterError, ChoiceKind, Context, Node, NodeId, Operation, Request, Schedule, Simulation,
+    SpecFiles, Summary, TestError,
 };
 use tempfile::tempdir;
 
 use crate::files;
+
+const HEADER: &str = "# modelfuzz schedule, format 1\n";
 
 /// Fails only after 40 timeouts in a row, which a short search does not try.
 #[derive(Default)]
@@ -30,6 +32,29 @@ impl Node for Patient {
 
     fn accepts_call(&self, _: &str) -> bool {
         false
+    }
+
+    fn receive(&mut self, _: NodeId, (): (), _: &mut Context<'_, Self>) {}
+}
+
+/// Counts its timeouts, until it gets a call.
+#[derive(Default)]
+struct Stalling {
+    ticks: u32,
+    is_stalled: bool,
+}
+
+impl Node for Stalling {
+    type Message = ();
+
+    fn timeout(&mut self, _: &mut Context<'_, Self>) {
+        self.ticks += u32::from(!self.is_stalled);
+    }
+
+    fn call(&mut self, request: Request, cx: &mut Context<'_, Self>) -> Result<(), AdapterError> {
+        self.is_stalled = true;
+        cx.succeed(request.number(), ());
+        Ok(())
     }
 
     fn receive(&mut self, _: NodeId, (): (), _: &mut Context<'_, Self>) {}
@@ -52,17 +77,36 @@ fn binary(text: &str) -> Vec<u8> {
     text.parse::<Schedule>().unwrap().to_bytes()
 }
 
-#[test]
-fn a_corpus_file_keeps_a_size_that_the_target_lists() {
-    in_project(|| {
-        // With three nodes, these timeouts would go to one node.
-        let timeouts = "timeout n1\ntimeout n4\n".repeat(20);
-        let header = "# modelfuzz schedule, format 1\n# nodes 5\n";
-        write("../corpus/patient/five.txt", format!("{header}{timeouts}"));
+#[track_caller]
+fn unknown(simulation: &Simulation<Patient>) -> String {
+    match run(simulation, 0) {
+        Err(TestError::Unknown(text)) => text,
+        other => panic!("{other:?}"),
+    }
+}
 
-        let summary = run(&simulation().max_choices(50).sizes([3, 5]), 0).unwrap();
-        assert_eq!((summary.corpus, summary.warnings), (1, Vec::new()));
-        assert!(run(&simulation(), 0).is_err());
+#[test]
+fn a_corpus_file_keeps_its_size() {
+    in_project(|| {
+        for simulation in [simulation(), simulation().sizes([3, 5])] {
+            // With three nodes, these timeouts would go to one node.
+            let timeouts = "timeout n1\ntimeout n4\n".repeat(20);
+            write(
+                "../corpus/patient/five.txt",
+                format!("{HEADER}# nodes 5\n{timeouts}"),
+            );
+            write("../corpus/patient/three.txt", "heal");
+            assert_eq!(run(&simulation, 0).unwrap().corpus, 2);
+
+            let timeouts = "timeout n5\n".repeat(40);
+            write(
+                "../corpus/patient/five.txt",
+                format!("{HEADER}# nodes 5\n{timeouts}"),
+            );
+            let text = run(&simulation, 0).unwrap_err().to_string();
+            assert!(text.contains("out of patience"), "{text}");
+            assert!(text.contains("corpus/patient/five.txt"), "{text}");
+        }
     });
 }
 
@@ -150,27 +194,135 @@ fn the_best_failing_schedule_is_named_minimised_and_stored() {
 }
 
 #[test]
-fn what_is_left_out_is_mentioned_and_an_invalid_schedule_is_an_error() {
+fn a_failure_of_the_stable_phase_is_found_at_every_position() {
     in_project(|| {
-        write("../corpus/patient/call.txt", "call n1 read");
-        write("../corpus/patient/timeout.txt", "timeout n1");
-        write(&format!("../fuzz/corpus/patient/{:040}", 0), binary("heal"));
+        // Each stable phase costs as much as many of these schedules.
+        let simulation = Simulation::new("stalling", |_| Stalling::default())
+            .operation(Operation::new("stall"))
+            .after_healing("timers run", |it| it.running().all(|node| node.ticks > 40));
+        let name = |position: usize| format!("../corpus/stalling/{position:04}-{:032}", 0);
 
+        for failing in 1..=10 {
+            for position in 1..=10 {
+                write(&name(position), binary("timeout n1"));
+            }
+            write(&name(failing), binary("call n1 0"));
+
+            let failures = tempdir().unwrap();
+            let test = modelfuzz::test(&simulation).time(Duration::from_nanos(1));
+            let text = (test.failures(failures.path()).try_run().unwrap_err()).to_string();
+            assert!(text.contains(&format!("with {}", name(failing))), "{text}");
+        }
+    });
+}
+
+#[test]
+fn a_schedule_runs_whole_however_short_the_new_ones_are() {
+    in_project(|| {
+        let short = simulation().max_choices(10);
+        let without = run(&short, 50).unwrap();
+
+        let path = format!("../corpus/patient/0001-{:032}", 0);
+        write(&path, binary(&"timeout n1\ntimeout n2\n".repeat(20)));
+        let with = run(&short, 50).unwrap();
+        assert_eq!((with.corpus, with.features), (1, without.features));
+
+        // The second test finds the failure that the first has stored.
+        write(&path, binary(&"timeout n2\n".repeat(40)));
+        for start in ["modelfuzz found a failure", "a stored schedule"] {
+            let text = run(&short, 0).unwrap_err().to_string();
+            assert!(text.starts_with(start), "{text}");
+            assert!(text.contains("out of patience"), "{text}");
+        }
+    });
+}
+
+#[test]
+fn files_that_are_no_schedules_do_not_count() {
+    in_project(|| {
+        write("../corpus/patient/README.md", "call me\n");
+        write("../corpus/patient/README.txt", "Renew this with merge.\n");
+        write("../corpus/patient/renew.sh", "modelfuzz merge new old\n");
+        write("../corpus/patient/.DS_Store", [0; 32]);
+        write("../corpus/patient/mine.bin", binary("heal"));
+
+        assert_eq!(run(&simulation(), 0).unwrap().corpus, 1);
+    });
+}
+
+#[test]
+fn a_file_that_cannot_run_whole_makes_the_verdict_unknown() {
+    in_project(|| {
         let simulation = simulation()
             .operation(Operation::new("poke"))
-            .operation(Operation::read().with_weight(0));
-        let test = modelfuzz::test(&simulation).time(Duration::from_nanos(1));
-        let text = test
-            .try_run()
-            .map_or_else(|it| it.to_string(), |it| it.to_string());
-        assert!(
-            text.contains("1 of 2 schedules in ../corpus/patient; the others"),
-            "{text}"
-        );
-        assert!(text.contains("0 of 1 schedule in ../fuzz/corpus"), "{text}");
+            .operation(Operation::read().with_weight(0))
+            .disable(&[ChoiceKind::Crash]);
 
-        write("../corpus/patient/typo.txt", "timeout nobody");
+        for (contents, reason) in [
+            ("call n1 read".to_owned(), "contains the disabled choice"),
+            ("crash n1 keep".to_owned(), "cannot run whole"),
+            (
+                format!("{HEADER}# options --inject=a\nheal"),
+                "needs `--inject=a`",
+            ),
+            (format!("{HEADER}# target other\nheal"), "was recorded for"),
+            (
+                "version https://git-lfs.github.com/spec/v1".to_owned(),
+                "is a Git LFS",
+            ),
+        ] {
+            write("../corpus/patient/mine", contents);
+            let text = unknown(&simulation);
+            assert!(text.contains(&format!("patient/mine {reason}")), "{text}");
+        }
+
+        write("../corpus/patient/mine", "timeout nobody");
         let error = run(&simulation, 1).unwrap_err();
-        assert!(matches!(&error, TestError::Setup(it) if it.contains("typo.txt")));
+        assert!(matches!(&error, TestError::Setup(it) if it.contains("patient/mine")));
+    });
+}
+
+#[test]
+fn only_the_corpus_of_fuzz_runs_is_cut_short() {
+    in_project(|| {
+        for parent in ["corpus", "fuzz/corpus"] {
+            write(&format!("../{parent}/patient/{:040}", 0), binary("heal"));
+        }
+
+        let simulation = simulation();
+        let test = modelfuzz::test(&simulation).time(Duration::from_nanos(1));
+        let text = (test.try_run()).map_or_else(|it| it.to_string(), |it| it.to_string());
+        assert!(text.contains("replayed 1 schedule in ../corpus"), "{text}");
+        assert!(text.contains("0 of 1 schedule in ../fuzz/corpus"), "{text}");
+    });
+}
+
+#[test]
+fn a_corpus_in_the_wrong_place_makes_the_verdict_unknown() {
+    in_project(|| {
+        let simulation = Simulation::new("kv-store", |_| Patient::default()).max_choices(40);
+        let name = format!("0001-{:032}", 0);
+        for directory in ["../corpus/kv-store", "../corpus/kv-store-2"] {
+            write(&format!("{directory}/{name}"), binary("heal"));
+        }
+        assert_eq!(run(&simulation, 0).unwrap().corpus, 1);
+
+        for directory in [
+            "../corpus/kv_store",
+            "../corpus/KvStore",
+            "../corpora/kv-store",
+            "../corpus",
+            "corpus/kv-store",
+            "tests/corpus/kv-store",
+        ] {
+            let path = format!("{directory}/{name}");
+            write(&path, binary("heal"));
+            let text = unknown(&simulation);
+            assert!(
+                text.contains(&format!("not replayed {directory}")),
+                "{text}"
+            );
+            fs::remove_file(path).unwrap();
+        }
     });
 }

@@ -16,7 +16,7 @@ pub struct ExecutionArgs {
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u8).range(1..))]
     pub nodes: Option<u8>,
 
-    /// Maximum number of choices in a schedule, instead of growing up to 1200
+    /// Maximum number of choices in a new schedule, instead of growing up to 1200; `replay` and `minimize` also cut a file there
     #[arg(long = "max-choices", value_name = "N", value_parser = number(1, MAX_CHOICES))]
     pub choices: Option<usize>,
 

@@ -305,7 +305,7 @@ fn source(text: &str) -> Result<(String, PathBuf), &'static str> {
 pub struct MergeArgs {
     /// Destination corpus; created if it does not exist
     pub into: String,
-    /// Source corpora; their text schedules are copied, and the best of the others
+    /// Source corpora; the files that you have named are copied, and the best of the others
     #[arg(required = true)]
     pub from: Vec<String>,
     /// Select at most this many schedules [default: as many as replay in a few seconds]

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use modelfuzz_core::Runtime;
 use modelfuzz_engine::prune::default_budget;
+use modelfuzz_pipeline::corpus::Unchecked;
 use modelfuzz_report::{counted, join_options};
 
 use super::corpus::CorpusMerge;
@@ -217,6 +218,7 @@ fn add_round(
 fn add_evidence(state: &mut State, workers: &[WorkerResults]) -> bool {
     if let Some(evidence) = &mut state.evidence {
         evidence.skipped_inputs.clear();
+        evidence.unchecked = Unchecked::default();
     }
 
     let mut new = Vec::new();

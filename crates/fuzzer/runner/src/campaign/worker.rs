@@ -4,7 +4,7 @@ use std::ffi::OsString;
 use std::fs;
 
 use modelfuzz_core::schedule::Rng;
-use modelfuzz_pipeline::corpus::Rank;
+use modelfuzz_pipeline::corpus::{Contents, Entry, Rank, Reader};
 use modelfuzz_tla::hash::stable64;
 
 use super::Campaign;
@@ -12,11 +12,13 @@ use super::directory::CORPUS;
 use super::state::State;
 use super::worker_directory::WorkerDirectory;
 use crate::child::Message;
+use crate::files::no_temporary;
 use crate::fuzz::artifacts::Artifacts;
 use crate::fuzz::flags::project_dictionary;
+use crate::fuzz::foreign_seeds::{self, Checked};
 use crate::fuzz::jobs::{JobEvent, Jobs, Plan};
 use crate::fuzz::shutdown;
-use crate::schedule_files::seeds_in;
+use crate::schedule_files::list_corpus;
 use crate::{CommandError, Console, Exit, Outcome};
 
 /// A worker spends at most this fraction of a round on loading the corpus.
@@ -56,31 +58,30 @@ fn select_seeds(
     state: &State,
     rng: &mut Rng,
 ) -> Result<Vec<String>, CommandError> {
-    let mut seeds = seeds_in(&campaign.directory.argument(CORPUS))?;
+    let mut seeds = list_corpus(campaign.directory.argument(CORPUS))?;
     if let Some(root) = &campaign.args.project {
         let own = root.join("corpus").join(campaign.target.name());
         if own.is_dir() {
-            seeds.extend(seeds_in(&own.to_string_lossy())?);
+            seeds.extend(list_corpus(own)?);
         }
     }
 
-    if let Some(path) = seeds.iter().find(|path| path.contains(',')) {
+    if let Some(name) = seeds.iter().map(Entry::name).find(|it| it.contains(',')) {
         return Err(CommandError::usage(format!(
-            "libFuzzer cannot load the seed {path}; remove the comma from its name"
+            "libFuzzer cannot load the seed {name}; remove the comma from its name"
         )));
     }
 
     // The user's own schedules always run.
-    let (mut seeds, own): (Vec<_>, Vec<_>) = seeds
-        .into_iter()
-        .partition(|path| Rank::of(path) != Rank::Own);
+    let (mut seeds, own): (Vec<_>, Vec<_>) = seeds.into_iter().partition(|it| it.rank != Rank::Own);
 
     let micros = f64::from(campaign.args.seconds) * 1e6 * LOAD_SHARE;
     let limit = (micros / state.load_micros as f64).max(1.0) as usize;
     while seeds.len() > limit {
         seeds.swap_remove(rng.below(seeds.len()));
     }
-    Ok([own, seeds].concat())
+    let paths = own.iter().chain(&seeds).map(|it| it.path.to_string_lossy());
+    Ok(paths.map(String::from).collect())
 }
 
 /// Runs a job until the time is up. Its results stay in the worker's directory for the merge.
@@ -90,6 +91,8 @@ fn search(
     seeds: &[String],
     rng: &mut Rng,
 ) -> Result<(), CommandError> {
+    check_foreign_seeds(campaign, seeds)?;
+
     let arguments = job_arguments(campaign, directory, seeds)?;
     let mut jobs = Jobs::start(Plan {
         target: campaign.target,
@@ -119,6 +122,29 @@ fn search(
         }
     }
     result
+}
+
+/// Runs the seeds that ask for other settings. A campaign's bugs all share its own, so a failure here is an error.
+fn check_foreign_seeds(campaign: &Campaign<'_>, seeds: &[String]) -> Result<(), CommandError> {
+    let (target, settings) = (campaign.target, &campaign.settings);
+    for entry in seeds.iter().map(Entry::new) {
+        let Contents::Schedule(file) = (Reader { target, settings }).read(&entry)? else {
+            continue;
+        };
+        let Some(own) = &file.own_settings else {
+            continue;
+        };
+
+        let artifacts = tempfile::tempdir().map_err(no_temporary)?;
+        let prefix = format!("{}/", artifacts.path().display());
+        let reason = match foreign_seeds::check(target, &entry, own, &prefix)? {
+            Checked::Passed => continue,
+            Checked::Unknown(reason) => reason,
+            Checked::Failed(it, _) => format!("fails with `{}`; replay it", it.signature),
+        };
+        return Err(CommandError::usage(format!("{} {reason}", entry.name())));
+    }
+    Ok(())
 }
 
 fn job_arguments(

@@ -20,8 +20,10 @@ use modelfuzz_engine::directed::GoalCoverage;
 use modelfuzz_engine::execution::{Observer, SetUpError};
 use modelfuzz_engine::failure::{Failure, KnownFailures, Signature};
 use modelfuzz_engine::verdict::{Ledger, Scope};
+use modelfuzz_pipeline::corpus::{Contents, Entry, Reader, Unchecked};
 use modelfuzz_pipeline::{Input, Session};
 use modelfuzz_pipeline::{blocked_actions, explain_requirements};
+use modelfuzz_report::join_options;
 use modelfuzz_tla::fast::BranchCounts;
 use report::Report;
 pub(super) use statistics::Counts;
@@ -29,10 +31,10 @@ use statistics::SpecCoverage;
 
 use super::random::RandomSchedules;
 use crate::error::sanitize;
-use crate::schedule_files::files_in;
+use crate::schedule_files::list_corpus;
 use crate::{
-    Activity, CommandError, Console, CoverageArgs, Exit, Outcome, ReportFormat, Settings, input,
-    log, output,
+    Activity, CommandError, Console, CoverageArgs, Exit, Outcome, ReportFormat, Settings, log,
+    output,
 };
 
 /// Runs the command.
@@ -51,7 +53,7 @@ pub(super) fn run(target: &dyn Target, args: &CoverageArgs, console: &mut Consol
         ));
     }
 
-    let (mut report, ledger) = measure(target, &mut inputs, console)?;
+    let (mut report, ledger) = measure(target, &mut inputs)?;
     report.log = samples;
     report.library = Library::measure(&args.instrumentation)?;
 
@@ -73,7 +75,7 @@ pub(super) fn run(target: &dyn Target, args: &CoverageArgs, console: &mut Consol
         writeln!(console.err, "failure: {}", sanitize(signature))?;
         return Ok(Exit::Failure);
     }
-    if let Some(reason) = ledger.unknown(Scope::Sample) {
+    if let Some(reason) = (inputs.unchecked.unknown()).or_else(|| ledger.unknown(Scope::Sample)) {
         write!(console.err, "{reason}")?;
         return Ok(Exit::Unknown);
     }
@@ -85,8 +87,10 @@ struct Inputs {
     settings: Settings,
     profile: Profile,
     count: u64,
-    /// The corpus files. Empty when using random schedules.
-    files: Vec<String>,
+    is_random: bool,
+    /// The schedules of the corpus.
+    stored: Vec<Schedule>,
+    unchecked: Unchecked,
     random: RandomSchedules,
 }
 
@@ -112,49 +116,65 @@ impl Inputs {
 
         let random = RandomSchedules::new(target, &settings.options, args.seed)?;
 
-        let mut files = Vec::new();
+        let (mut stored, mut unchecked) = (Vec::new(), Unchecked::default());
         for path in &args.corpus {
-            if Path::new(path).is_file() {
-                files.push(path.clone());
-                continue;
-            }
-
-            let schedules = files_in(path)?;
-            if schedules.is_empty() {
-                return Err(CommandError::usage(format!(
-                    "the directory {path} contains no schedules"
-                )));
-            }
-            files.extend(schedules);
+            let settings = &settings;
+            stored.extend(read(Reader { target, settings }, path, &mut unchecked)?);
         }
 
-        let count = if files.is_empty() {
+        let count = if args.corpus.is_empty() {
             args.runs
         } else {
-            files.len() as u64
+            stored.len() as u64
         };
         Ok(Inputs {
             profile,
             settings,
             count,
-            files,
+            is_random: args.corpus.is_empty(),
+            stored,
+            unchecked,
             random,
         })
     }
 
-    fn schedule(
-        &mut self,
-        target: &dyn Target,
-        number: u64,
-        console: &mut Console<'_>,
-    ) -> Result<Schedule, CommandError> {
-        if self.files.is_empty() {
-            return Ok(self.random.draw(number));
-        }
-
-        let file = &self.files[number as usize];
-        input::read_schedule(target, file, &self.settings.options, console)
+    fn schedule(&mut self, number: u64) -> Schedule {
+        let stored = self.stored.get(number as usize).cloned();
+        stored.unwrap_or_else(|| self.random.draw(number))
     }
+}
+
+/// Reads a file or a directory. A report describes one setup, so it cannot include a file that asks for another.
+fn read(
+    reader: Reader<'_>,
+    path: &str,
+    unchecked: &mut Unchecked,
+) -> Result<Vec<Schedule>, CommandError> {
+    let entries = if Path::new(path).is_file() {
+        vec![Entry::new(path)]
+    } else {
+        list_corpus(path)?
+    };
+
+    let (mut schedules, mut is_empty) = (Vec::new(), true);
+    for entry in entries {
+        match reader.read(&entry)? {
+            Contents::Other => continue,
+            Contents::Unusable(reason) => unchecked.add(&entry, &reason),
+            Contents::Schedule(ref file) if let Some(own) = &file.own_settings => {
+                let options = join_options(&own.to_args(reader.target));
+                let reason = format!("needs a report of its own, with {}", sanitize(&options));
+                unchecked.add(&entry, &reason);
+            }
+            Contents::Schedule(file) => schedules.push(file.schedule),
+        }
+        is_empty = false;
+    }
+
+    if is_empty {
+        return Err(CommandError::usage(format!("{path} contains no schedules")));
+    }
+    Ok(schedules)
 }
 
 /// Everything that is collected while the schedules run.
@@ -201,11 +221,7 @@ impl Measurements {
 }
 
 /// Runs each schedule once and collects the results.
-fn measure(
-    target: &dyn Target,
-    inputs: &mut Inputs,
-    console: &mut Console<'_>,
-) -> Result<(Report, Ledger), CommandError> {
+fn measure(target: &dyn Target, inputs: &mut Inputs) -> Result<(Report, Ledger), CommandError> {
     let activity = Activity::for_schedules("measuring coverage", inputs.count as usize);
     let settings = Settings {
         direction: Direction::default(),
@@ -230,7 +246,8 @@ fn measure(
 
     let mut next_point = 1;
     for done in 1..=inputs.count {
-        let schedule = inputs.schedule(target, done - 1, console)?;
+        let schedule = inputs.schedule(done - 1);
+        session.allow(&schedule);
 
         // Goals belong to the spec for the usual cluster size.
         let has_usual_size = session.runner.nodes_for(&schedule.0) == session.runner.nodes_for(&[]);

@@ -103,7 +103,7 @@ impl Report {
         Report {
             target: target.name().to_owned(),
             options: inputs.settings.to_args(target),
-            random: inputs.files.is_empty(),
+            random: inputs.is_random,
             executions: inputs.count,
             properties: property_table::rows(&ledger),
             spec: model.map(|model| SourceCoverage::new(&branches, model.spec().sources())),

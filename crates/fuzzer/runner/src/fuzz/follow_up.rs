@@ -11,9 +11,8 @@ use modelfuzz_report::{counted, printable};
 use crate::bugs::triage::{Policy, Triage};
 use crate::bugs::{BugStore, Sighting, sanitizer};
 use crate::fuzz::artifacts::Artifacts;
-use crate::fuzz::flags::CommandLine;
 use crate::json::{self, FailureEntry};
-use crate::{print_message, warn};
+use crate::{Settings, print_message, warn};
 
 /// After a search with a time limit, the minimiser gets as many seconds again, but at least these.
 const MIN_SECONDS: u64 = 20;
@@ -35,9 +34,13 @@ fn policy(search_seconds: Option<u32>) -> Policy {
 }
 
 /// Prints a failure that a job has saved, and follows up on it.
-pub(super) fn run(target: &dyn Target, line: &CommandLine, sighting: Sighting) {
-    let settings = &line.settings;
-    let mut triage = Triage::new(target, settings, policy(line.seconds()));
+pub(super) fn run(
+    target: &dyn Target,
+    settings: &Settings,
+    seconds: Option<u32>,
+    sighting: Sighting,
+) {
+    let mut triage = Triage::new(target, settings, policy(seconds));
     print_message(format_args!("\n{}", sighting.text(&triage.known_bugs)));
 
     let path = sighting.file.clone().expect("the job has saved it");

@@ -273,7 +273,7 @@ impl<'a> Jobs<'a> {
         let Plan {
             target, settings, ..
         } = self.plan;
-        let schedule = Schedule::from_bytes(input, settings.options.max_choices);
+        let schedule = Schedule::from_bytes(input, usize::MAX);
         if let Ok(outcome) = ChildRunner::new(target, settings, None).run(&schedule)
             && let Some(failure) = outcome.failure
             && !(outcome.was_killed && shutdown::is_requested())
@@ -297,9 +297,9 @@ impl<'a> Jobs<'a> {
             ref artifacts,
             ..
         } = self.plan;
-        let schedule = Schedule::from_bytes(input, settings.options.max_choices);
+        let schedule = Schedule::from_bytes(input, usize::MAX);
 
-        let file = settings
+        let file = (settings.allowing(&schedule))
             .template(target)
             .with_schedule(schedule)
             .with_signature(&signature);

@@ -107,7 +107,11 @@ impl<'a> Overview<'a> {
 
     /// Explains why the jobs' evidence is not enough for a pass, if so.
     pub fn unknown(&self) -> Option<String> {
-        let (evidence, scope) = (self.evidence()?, self.line.scope?);
-        (evidence.ledger.unknown(scope)).or_else(|| self.line.unverifiable_failure())
+        let evidence = self.evidence()?;
+        let unchecked = evidence.unchecked.unknown();
+        if let Some(reason) = unchecked.filter(|_| self.line.answers_for_seeds()) {
+            return Some(reason);
+        }
+        (evidence.ledger.unknown(self.line.scope?)).or_else(|| self.line.unverifiable_failure())
     }
 }

@@ -10,6 +10,7 @@ use std::process::{ExitCode, ExitStatus};
 use std::time::{Duration, Instant};
 
 use modelfuzz_core::Target;
+use modelfuzz_pipeline::corpus::Unchecked;
 use modelfuzz_report::{counted, printable};
 use modelfuzz_tla::shorten;
 
@@ -18,7 +19,8 @@ use super::flags::CommandLine;
 use super::jobs::{JobEvent, Jobs, Plan, job_file};
 use super::overview::Overview;
 use super::recorded_input::recover;
-use super::{follow_up, shutdown};
+use super::seeds::Seeds;
+use super::{follow_up, foreign_seeds, shutdown};
 use crate::bugs::triage::{Policy, Triage};
 use crate::bugs::{BugStore, Sighting, sanitizer};
 use crate::child::Message;
@@ -37,11 +39,22 @@ const STARTUP_LINES: usize = 1000;
 /// Returns an error if a file cannot be written, or if a job has one.
 pub fn run(
     target: &dyn Target,
-    line: &CommandLine,
+    line: &mut CommandLine,
     arguments: &[OsString],
 ) -> Result<ExitCode, CommandError> {
+    let finish = |code| Ok(json::finish(code).map_or_else(ExitCode::from, |()| code.into()));
+
+    let seeds = Seeds::read(target, line)?;
+    let line = &*line;
+    let mut seeds = Some(seeds)
+        .filter(|_| line.answers_for_seeds())
+        .unwrap_or_default();
+    if foreign_seeds::find_failure(target, line, &mut seeds)? {
+        return finish(line.failure_code() as u8);
+    }
+
     shutdown::defer();
-    let mut run = Run::new(target, line)?;
+    let mut run = Run::new(target, line, seeds.unchecked)?;
     run.recover_inputs();
 
     let mut jobs = Jobs::start(Plan {
@@ -64,8 +77,7 @@ pub fn run(
             run.error.get_or_insert(error);
         }
     }
-    let code = run.conclude(jobs.last_code)?;
-    Ok(json::finish(code).map_or_else(ExitCode::from, |()| code.into()))
+    finish(run.conclude(jobs.last_code)?)
 }
 
 struct Run<'a> {
@@ -84,11 +96,17 @@ struct Run<'a> {
     /// How the first lost job has ended.
     lost: Option<ExitStatus>,
     error: Option<CommandError>,
+    /// The seeds that no job will check.
+    unchecked: Unchecked,
 }
 
 impl<'a> Run<'a> {
     #[expect(clippy::disallowed_methods, reason = "the user limits the time")]
-    fn new(target: &'a dyn Target, line: &'a CommandLine) -> Result<Run<'a>, CommandError> {
+    fn new(
+        target: &'a dyn Target,
+        line: &'a CommandLine,
+        unchecked: Unchecked,
+    ) -> Result<Run<'a>, CommandError> {
         let time = line
             .seconds()
             .map(|seconds| Duration::from_secs(seconds.into()) + EXTRA_TIME);
@@ -113,6 +131,7 @@ impl<'a> Run<'a> {
             shown: BTreeSet::new(),
             lost: None,
             error: None,
+            unchecked,
         })
     }
 
@@ -248,7 +267,12 @@ impl<'a> Run<'a> {
 
         // libFuzzer has codes of its own for timeouts and memory limits.
         if let Some(sighting) = self.only_failure {
-            follow_up::run(self.target, self.line, sighting);
+            follow_up::run(
+                self.target,
+                &self.line.settings,
+                self.line.seconds(),
+                sighting,
+            );
             let code = last_code.filter(|&code| code != 0);
             return Ok(code.unwrap_or(self.line.failure_code()) as u8);
         }
@@ -278,7 +302,7 @@ impl<'a> Run<'a> {
         }
 
         let reason = match self.overview.evidence() {
-            Some(_) if self.lost.is_none() => self.overview.unknown(),
+            Some(_) if self.lost.is_none() => self.overview.unknown().or(self.unchecked.unknown()),
             _ => Some("unknown: a job did not report what it had checked\n".to_owned()),
         };
 

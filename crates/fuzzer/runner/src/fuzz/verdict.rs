@@ -10,6 +10,7 @@ use modelfuzz_core::Profile;
 use modelfuzz_engine::totals::Reached;
 use modelfuzz_engine::verdict::{Ledger, Scope};
 use modelfuzz_pipeline::Session;
+use modelfuzz_pipeline::corpus::Unchecked;
 use modelfuzz_report::{ReproFile, file_name};
 use serde::{Deserialize, Serialize};
 
@@ -25,6 +26,9 @@ pub struct Evidence {
     pub(crate) ledger: Ledger,
     /// The warnings about inputs that did not run.
     pub skipped_inputs: BTreeSet<String>,
+    /// The files among them that the user relies on.
+    #[serde(default)]
+    pub unchecked: Unchecked,
 }
 
 /// The calls of one operation.
@@ -97,6 +101,7 @@ impl Evidence {
             operations,
             ledger: totals.ledger().clone(),
             skipped_inputs: BTreeSet::new(),
+            unchecked: Unchecked::default(),
         }
     }
 
@@ -121,6 +126,7 @@ impl Evidence {
         self.reached.merge(other.reached);
         self.ledger.merge(other.ledger);
         self.skipped_inputs.extend(other.skipped_inputs);
+        self.unchecked.merge(other.unchecked);
 
         for (name, calls) in other.operations {
             let all = self.operations.entry(name).or_default();

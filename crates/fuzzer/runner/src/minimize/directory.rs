@@ -13,7 +13,7 @@ use crate::bugs::{Failing, Sighting, Storage, StoredFailure};
 use crate::child::executions::ChildRunner;
 use crate::fuzz::shutdown;
 use crate::input::Input;
-use crate::schedule_files::{files_in, subdirectories, write_failure};
+use crate::schedule_files::{failures_in, subdirectories, write_failure};
 use crate::stored_failure::revisit;
 use crate::{
     Activity, CommandError, Console, Exit, MinimizeArgs, Outcome, Runner, Settings, json, output,
@@ -34,7 +34,7 @@ pub(super) fn run(target: &dyn Target, args: &MinimizeArgs, console: &mut Consol
 
     // Each file runs with the options that it records. Only their choice limits may differ in a batch.
     let mut batches: BTreeMap<Vec<String>, Vec<Input>> = BTreeMap::new();
-    for path in files_in(&args.path)? {
+    for path in failures_in(&args.path, target.description().faults)? {
         let mut input = Input::read(target, &path, &args.execution, console)?;
 
         // A schedule that names its size fits into a batch with the other sizes.

@@ -104,13 +104,7 @@ fn every_file_is_a_schedule_with_notes_on_ignored_parts() {
     );
 
     let (lines, err) = note("long", &writes(20));
-    assert!(
-        lines == 8
-            && err.ends_with(
-                "long: only the first 8 choices are run; --max-choices=20 runs them all\n"
-            ),
-        "{err}"
-    );
+    assert_eq!((lines, &*err), (20, ""), "the target's limit is 8");
 }
 
 #[test]

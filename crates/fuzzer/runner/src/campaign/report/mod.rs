@@ -177,6 +177,9 @@ fn doubts(campaign: &Campaign<'_>, state: &State, bugs: &[Bug]) -> Vec<String> {
             "the results of {count} are missing; merge again later"
         ));
     }
+    if let Some(text) = (state.evidence.as_ref()).and_then(|it| it.unchecked.unknown()) {
+        reasons.push(text.trim_start_matches("unknown: ").trim_end().to_owned());
+    }
     if state.unrecorded_failures > 0 {
         let count = counted(state.unrecorded_failures, "failure");
         reasons.push(format!(

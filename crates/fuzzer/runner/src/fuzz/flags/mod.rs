@@ -16,7 +16,7 @@ use modelfuzz_report::{quoted, split_options};
 use crate::error::sanitize;
 use crate::fuzz::artifacts::{Artifacts, Directories, missing_path};
 use crate::fuzz::options_file::{OptionsFile, add_options_of_input};
-use crate::fuzz::text_seeds;
+use crate::fuzz::seeds;
 use crate::options::add_own_options;
 use crate::schedule_files::{has_failed_before, has_text_name, is_named_text, read_bytes};
 use crate::{
@@ -44,6 +44,8 @@ const START_TEST_RUNS: u64 = 4;
 pub struct CommandLine {
     /// Execution settings.
     pub settings: Settings,
+    /// The greatest number of choices in a new schedule. The settings may [allow](CommandLine::allow) more.
+    pub new_choices: usize,
     /// The coverage log file.
     pub log: Option<PathBuf>,
     /// The file for the schedules that reach new features, if this is a campaign's worker.
@@ -64,7 +66,7 @@ pub struct CommandLine {
     pub has_children: bool,
     /// What the run must check to pass, or `None` if the exit code "unknown" would confuse its caller.
     pub scope: Option<Scope>,
-    /// The corpus directories and the files in `-seed_inputs`.
+    /// The corpus directories, and the files on the command line and in `-seed_inputs`.
     pub seeds: Vec<PathBuf>,
     /// libFuzzer's arguments, starting with the program name.
     pub arguments: Vec<OsString>,
@@ -162,7 +164,7 @@ impl CommandLine {
         let program = arguments[..1].to_vec();
         let defaults = default_flags(target, &settings, &flags);
         let artifacts = Artifacts::from_arguments(&flags);
-        check_binary_files(target, &artifacts)?;
+        check_exact_artifact(&artifacts)?;
 
         let directories = Directories::from_arguments(&flags, &artifacts);
 
@@ -174,13 +176,14 @@ impl CommandLine {
         Ok(Parsed::Run(Box::new(CommandLine {
             follows_up: is_interactive && directories.is_some() && artifacts.exact().is_none(),
             scope: scope.map(|it| it.min(settings.scope())),
-            seeds: text_seeds::sources(&flags)?,
+            seeds: seeds::sources(&flags)?,
             directories,
             has_children: child_mode(&flags).is_some(),
             dictionary: flag_value(&flags, "dict").map(PathBuf::from),
             options_file,
             missing: missing_path(&flags, &artifacts),
             arguments: [program, defaults, flags].concat(),
+            new_choices: settings.options.max_choices,
             settings,
             log: args.log,
             journal: args.journal,
@@ -190,6 +193,41 @@ impl CommandLine {
             fatal_inputs: args.fatal_input,
             artifacts,
         })))
+    }
+
+    /// Raises the limits of the settings and of libFuzzer, so that a stored schedule with this many choices runs whole.
+    pub fn allow(&mut self, choices: usize) {
+        if choices > self.settings.options.max_choices {
+            self.settings.options.ask_for_choices(choices);
+        }
+
+        let bytes = choices * CHOICE_BYTES;
+        if let Some(limit @ 1..) = self.number::<usize>("max_len")
+            && bytes > limit
+        {
+            self.new_choices = self.new_choices.min(limit / CHOICE_BYTES);
+            self.arguments.push(format!("-max_len={bytes}").into());
+        }
+    }
+
+    /// Makes room for the files on the command line, in a mode that cannot convert them.
+    ///
+    /// # Errors
+    ///
+    /// Fails if one is text, which would decode as unrelated choices.
+    pub fn allow_binary_files(&mut self, target: &dyn Target) -> Result<(), CommandError> {
+        for file in self.artifacts.files().to_vec() {
+            let path = file.to_string_lossy();
+            let bytes = read_bytes(&path)?;
+            if is_named_text(&file, &bytes, target.description().faults) {
+                return Err(CommandError::usage(format!(
+                    "{path} is text, but libFuzzer only reads binary schedules\n\
+                     help: use `modelfuzz replay` or `modelfuzz minimize`"
+                )));
+            }
+            self.allow(bytes.len() / CHOICE_BYTES);
+        }
+        Ok(())
     }
 
     /// Returns the numeric value of a libFuzzer flag's last occurrence.
@@ -220,6 +258,27 @@ impl CommandLine {
     /// Returns whether the command line is for `cargo fuzz tmin`.
     pub fn minimizes(&self) -> bool {
         is_flag_on(&self.arguments, "minimize_crash")
+    }
+
+    /// Returns whether the command line is for `cargo fuzz cmin`, or for one of its child processes.
+    pub fn merges(&self) -> bool {
+        merges(&self.arguments)
+    }
+
+    /// Returns whether this process starts the children of `-fork`.
+    pub fn forks(&self) -> bool {
+        is_flag_on(&self.arguments, "fork") && self.artifacts.files().is_empty()
+    }
+
+    /// Returns whether `-fork` has started this process to search.
+    pub fn is_fork_child(&self) -> bool {
+        is_fork_child(&self.arguments)
+    }
+
+    /// Returns whether the verdict depends on every seed. A merge has no verdict, and libFuzzer would mistake that of a
+    /// child for a crash.
+    pub fn answers_for_seeds(&self) -> bool {
+        !self.merges() && !self.is_fork_child()
     }
 
     /// Prints a warning if an output directory has become read-only or its disk is full.
@@ -280,9 +339,8 @@ fn equivalent_flags(args: &FuzzArgs) -> Vec<OsString> {
     flags
 }
 
-/// Rejects text files where libFuzzer reads or writes binary schedules. It would decode a failing
-/// text schedule as unrelated choices, and report success.
-fn check_binary_files(target: &dyn Target, artifacts: &Artifacts) -> Result<(), CommandError> {
+/// Rejects a name that promises text for a file that libFuzzer writes.
+fn check_exact_artifact(artifacts: &Artifacts) -> Result<(), CommandError> {
     if let Some(path) = artifacts.exact()
         && has_text_name(path)
     {
@@ -290,17 +348,6 @@ fn check_binary_files(target: &dyn Target, artifacts: &Artifacts) -> Result<(), 
             "invalid value '{path}' for '-exact_artifact_path': the file will be binary\n\
              help: omit `.txt`; a text version is written automatically"
         )));
-    }
-
-    let faults = target.description().faults;
-    for file in artifacts.files() {
-        let path = file.to_string_lossy();
-        if read_bytes(&path).is_ok_and(|bytes| is_named_text(file, &bytes, faults)) {
-            return Err(CommandError::usage(format!(
-                "{path} is text, but libFuzzer only reads binary schedules\n\
-                 help: use `modelfuzz replay`"
-            )));
-        }
     }
     Ok(())
 }
@@ -393,11 +440,8 @@ fn scope(flags: &[OsString], is_search: bool, has_project: bool) -> Option<Scope
     let runs = flag_value(flags, "runs").and_then(|runs| runs.parse::<u64>().ok());
     let is_start_test = runs.is_some_and(|runs| runs <= START_TEST_RUNS);
 
-    // `-fork` passes both flags to its children. They run only briefly, and libFuzzer would mistake
-    // the exit code for a crash.
-    let is_fork_child = is_flag_on(flags, "stop_file") && is_flag_on(flags, "features_dir");
-
-    if is_fork_child || !has_project && (is_start_test || !is_search) {
+    // The children of `-fork` run only briefly, and libFuzzer would mistake the exit code for a crash.
+    if is_fork_child(flags) || !has_project && (is_start_test || !is_search) {
         None
     } else if !is_search {
         Some(Scope::Schedules)
@@ -406,6 +450,16 @@ fn scope(flags: &[OsString], is_search: bool, has_project: bool) -> Option<Scope
     } else {
         Some(Scope::Search)
     }
+}
+
+/// Returns whether the flags include two that `-fork` passes to its children.
+fn is_fork_child(flags: &[OsString]) -> bool {
+    is_flag_on(flags, "stop_file") && is_flag_on(flags, "features_dir")
+}
+
+fn merges(flags: &[OsString]) -> bool {
+    let modes = ["merge", "set_cover_merge", "merge_inner"];
+    modes.iter().any(|mode| is_flag_on(flags, mode))
 }
 
 /// Returns the flag that makes libFuzzer spawn child processes, if any.
@@ -512,11 +566,13 @@ fn default_flags(target: &dyn Target, settings: &Settings, rest: &[OsString]) ->
     ];
 
     // On these signals, libFuzzer exits with 0 and skips the verdict. A merge has none, and can resume.
-    if !["merge", "set_cover_merge", "merge_inner"]
-        .iter()
-        .any(|mode| is_flag_on(rest, mode))
-    {
+    if !merges(rest) {
         flags.extend(["-handle_usr1=0".into(), "-handle_usr2=0".into()]);
+    }
+
+    // A single job would report these too.
+    if is_flag_on(rest, "fork") && !is_flag_on(rest, "ignore_crashes") {
+        flags.extend(["-ignore_timeouts=0".into(), "-ignore_ooms=0".into()]);
     }
     if target.description().runtime.detects_hangs() {
         flags.push(format!("-report_slow_units={LONG_TIMEOUT_SECONDS}").into());

@@ -4,7 +4,7 @@
 //! | --- | --- |
 //! | `HASH` | libFuzzer or a campaign |
 //! | `0001-HASH` | `merge`, for its best schedule |
-//! | any other | the user, whose schedules come first and always get every check |
+//! | any other | the user, whose files come first and are never pruned |
 
 use std::path::Path;
 
@@ -16,7 +16,7 @@ const HASH_DIGITS: [usize; 2] = [32, 40];
 /// A file's place in its corpus. Files are replayed in this order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Rank {
-    /// The user has named the file.
+    /// The user has named the file, or put it in a subdirectory.
     Own,
     /// `merge` has selected it at this position, which starts at 1.
     Selected(u64),
