@@ -13,15 +13,14 @@ jobs:
       script: .ci/release-checks
   # The tests have run only on x86_64 Linux, so no other platform gets an archive.
   archive:
-    # The binary requires a glibc at least as new as the build machine's.
-    runs-on: ubuntu-22.04
+    runs-on: ubuntu-latest
+    # The binary may need a glibc and a libstdc++ as new as the build's, so it uses Debian 12's GCC.
+    container: rust:1-bookworm
     timeout-minutes: 60
     steps:
-      - uses: actions/checkout@v6
-      - uses: actions/setup-python@v6
-        with:
-          python-version-file: .python-version
-      - run: rustup update stable
+      - uses: actions/checkout@v7
+      - run: git config --global --add safe.directory "$PWD"
+      - uses: ./.github/actions/python
       - run: .ci/setup book
       - run: .ci/release "$TAG"
         env:

@@ -3,24 +3,19 @@ description: Installs the compilers that CONTRIBUTING.md lists, which are newer 
 runs:
   using: composite
   steps:
-    - uses: actions/setup-python@v6
-      with:
-        python-version-file: .python-version
-    - uses: actions/setup-go@v6
+    # This also installs micromamba, which supplies GCC, the oldest Rust and some servers.
+    - uses: ./.github/actions/python
+    - uses: actions/setup-go@v7
       with:
         go-version-file: sdk/go/go.mod
         cache: false
-    - uses: actions/setup-node@v6
+    - uses: actions/setup-node@v7
       with:
         node-version: 26
-    - uses: actions/setup-java@v5
+    - uses: actions/setup-java@v6
       with:
         distribution: temurin
         java-version: 25
-    # The oldest Rust and some servers also come from conda-forge.
-    - uses: mamba-org/setup-micromamba@v2
-      with:
-        init-shell: none
     # conda-forge's GCC finds the system's libraries only if it is told where they are.
     - shell: bash
       run: |
