@@ -15,14 +15,14 @@ jobs:
       options: --init --security-opt seccomp=unconfined --security-opt apparmor=unconfined
     timeout-minutes: 45
     steps:
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
       # A test clones the checkout, which belongs to another user.
       - run: git config --global --add safe.directory '*'
       - uses: ./.github/actions/compilers
       - id: rust
         run: echo "version=$(rustc --version | cut -d ' ' -f 2)" >>"$GITHUB_OUTPUT"
       # The checkout is newer than the cache, so cargo reuses only the dependencies.
-      - uses: actions/cache@v5
+      - uses: actions/cache@v6
         with:
           path: |
             /usr/local/cargo/registry

@@ -16,7 +16,7 @@ jobs:
       options: --init --security-opt seccomp=unconfined --security-opt apparmor=unconfined
     timeout-minutes: 60
     steps:
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
       - run: git config --global --add safe.directory "$PWD"
       - uses: ./.github/actions/compilers
       - run: .ci/daily
@@ -28,14 +28,14 @@ jobs:
   advisories:
     runs-on: ubuntu-latest
     steps:
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
       - run: .ci/setup cargo-deny
       - run: source .ci/environment && cargo deny --locked check advisories
   public-specs:
     runs-on: ubuntu-latest
     timeout-minutes: 120
     steps:
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
       - uses: ./.github/actions/compilers
       - run: .ci/setup tlc quint
       - run: .ci/public-specs
@@ -44,7 +44,7 @@ jobs:
     outputs:
       names: ${{ steps.list.outputs.names }}
     steps:
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
       - uses: ./.github/actions/compilers
       - id: list
         shell: bash
@@ -61,20 +61,23 @@ jobs:
       matrix:
         target: ${{ fromJSON(needs.targets.outputs.names) }}
     steps:
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
       - run: git config --global --add safe.directory "$PWD"
       - uses: ./.github/actions/compilers
       - run: .ci/setup systems further-systems
       - run: cargo install --path . --locked
-      - uses: actions/cache/restore@v5
+      - uses: actions/cache/restore@v6
         id: restore
         with:
           path: nightly
           key: campaign-${{ matrix.target }}-${{ github.run_id }}-${{ github.run_attempt }}
           restore-keys: campaign-${{ matrix.target }}-
       - run: .ci/campaign ${{ matrix.target }} nightly 7200
+        env:
+          # This lets schedules preempt tokio's tasks.
+          RUSTFLAGS: --cfg=tokio_unstable
       - if: always() && steps.restore.outcome == 'success'
-        uses: actions/cache/save@v5
+        uses: actions/cache/save@v6
         with:
           path: nightly
           key: campaign-${{ matrix.target }}-${{ github.run_id }}-${{ github.run_attempt }}

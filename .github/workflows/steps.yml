@@ -14,7 +14,7 @@ jobs:
     outputs:
       names: ${{ steps.list.outputs.names }}
     steps:
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
       - id: list
         shell: bash
         run: ${{ inputs.script }} --list | jq -Rnr '"names=\([inputs] - ["setup"])"' >>"$GITHUB_OUTPUT"
@@ -30,7 +30,7 @@ jobs:
       matrix:
         name: ${{ fromJSON(needs.list.outputs.names) }}
     steps:
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
         with:
           # .ci/steps/semver needs the previous release.
           fetch-depth: 0

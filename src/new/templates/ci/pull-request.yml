@@ -8,8 +8,8 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 60
     steps:
-      - uses: actions/checkout@v6
-@go@      - uses: actions/setup-go@v6
+      - uses: actions/checkout@v7
+@go@      - uses: actions/setup-go@v7
 @go@        with:
 @go@          go-version: "@go_version@"
 @go@          cache: false

@@ -26,11 +26,11 @@ jobs:
     env:
       CLUSTER: ${{ matrix.cluster }}
     steps:
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
       - run: bash -ec "$INSTALL_SERVERS"
       - run: bash -ec "$INSTALL_MODELFUZZ"
       - run: echo "NAME=$(sha256sum <<<"$CLUSTER" | cut -c -16)" >>"$GITHUB_ENV"
-      - uses: actions/cache/restore@v5
+      - uses: actions/cache/restore@v6
         with:
           path: modelfuzz-campaign
           key: modelfuzz-${{ env.NAME }}-${{ github.run_id }}-${{ github.run_attempt }}
@@ -59,11 +59,11 @@ jobs:
     env:
       CLUSTER: ${{ matrix.cluster }}
     steps:
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
       - run: bash -ec "$INSTALL_SERVERS"
       - run: bash -ec "$INSTALL_MODELFUZZ"
       - run: echo "NAME=$(sha256sum <<<"$CLUSTER" | cut -c -16)" >>"$GITHUB_ENV"
-      - uses: actions/cache/restore@v5
+      - uses: actions/cache/restore@v6
         with:
           path: modelfuzz-campaign
           key: modelfuzz-${{ env.NAME }}-${{ github.run_id }}-${{ github.run_attempt }}
@@ -74,7 +74,7 @@ jobs:
           merge-multiple: true
           path: modelfuzz-campaign
       - run: modelfuzz campaign server modelfuzz-campaign --cluster="$CLUSTER" --seconds=1800 --jobs=4 --merge
-      - uses: actions/cache/save@v5
+      - uses: actions/cache/save@v6
         if: ${{ !cancelled() }}
         with:
           path: modelfuzz-campaign
