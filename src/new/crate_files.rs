@@ -54,8 +54,10 @@ pub fn files(
         ("build", language.build_dependencies.to_owned()),
     ];
     let manifest = fill(include_str!("templates/manifest.toml.txt"), &values);
+    let api_files = include_str!("templates/api_files.rs.txt");
 
     vec![
+        ("api_files.rs".to_owned(), api_files.to_owned()),
         ("Cargo.toml".to_owned(), manifest),
         ("README.md".to_owned(), readme(outline, name, language)),
         ("src/lib.rs".to_owned(), target(outline, name, language)),

@@ -80,12 +80,24 @@ impl Declaration {
     ///
     /// Fails in the same cases as [`ApiSpec::read`].
     pub fn api(&self, directory: &Path) -> Result<Option<Api>, TargetError> {
+        self.api_with(&|path| ApiSpec::read(&directory.join(path), None))
+    }
+
+    /// Returns the declared API. If its spec is a path, `read` supplies the files.
+    ///
+    /// # Errors
+    ///
+    /// Fails if `read` does.
+    pub fn api_with(
+        &self,
+        read: &dyn Fn(&Path) -> Result<ApiSpec, TargetError>,
+    ) -> Result<Option<Api>, TargetError> {
         let mut api = self.api.clone();
         if let Some(api) = &mut api
             && let ApiSpec::BuiltIn(name) = &api.spec
             && name.ends_with(".tla")
         {
-            api.spec = ApiSpec::read(&directory.join(name), None)?;
+            api.spec = read(Path::new(name))?;
         }
         Ok(api)
     }
