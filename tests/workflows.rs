@@ -43,6 +43,25 @@ impl Repository {
         fs::read_to_string(self.0.path().join(file)).unwrap()
     }
 
+    /// Returns the step of the nightly workflow that contains a text.
+    fn nightly_step(&self, text: &str) -> String {
+        let workflow = self.read(NIGHTLY);
+        let mut steps = workflow.split("\n      - ");
+        steps.find(|step| step.contains(text)).unwrap().to_owned()
+    }
+
+    /// Runs the script of that step in the repository's root.
+    fn run_nightly_step(&self, text: &str) -> Output {
+        let step = self.nightly_step(text);
+        let (_, script) = step.split_once("run: ").unwrap();
+        Command::new("bash")
+            .args(["-ec", script.trim_start_matches('|')])
+            .current_dir(self.0.path())
+            .env("GITHUB_OUTPUT", "outputs")
+            .output()
+            .unwrap()
+    }
+
     /// Returns the directories in which a pull request runs `cargo test`.
     fn tested_directories(&self) -> Vec<String> {
         self.read(PULL_REQUEST)
@@ -129,7 +148,7 @@ fn the_nightly_workflow_creates_an_empty_branch_once() {
     let repository = Repository::new(&["fuzz/Cargo.toml"]);
     repository.create_workflows(".", 0);
 
-    // The script is the only block of text in the workflow.
+    // The script is the first block of text in the workflow.
     let workflow = repository.read(NIGHTLY);
     let (_, rest) = workflow.split_once("run: |\n").unwrap();
     let (script, _) = rest.split_once("\n  fuzz:").unwrap();
@@ -152,4 +171,72 @@ fn the_nightly_workflow_creates_an_empty_branch_once() {
 
     let log = shell(remote.path(), "git log --format=%s --name-only corpus");
     assert_eq!(log, "Start the corpus\n");
+}
+
+#[test]
+fn the_nightly_workflow_reports_hangs() {
+    let repository = Repository::new(&["fuzz/Cargo.toml"]);
+    repository.create_workflows(".", 0);
+
+    // ClusterFuzzLite needs the first two settings to report a hang, and the last to wait for it.
+    let step = repository.nightly_step("mode: batch");
+    assert!(step.contains(" REPORT_TIMEOUTS: true"), "{step}");
+    assert!(
+        step.contains(" report-unreproducible-crashes: true"),
+        "{step}"
+    );
+    let step = repository.nightly_step("build_fuzzers");
+    assert!(step.contains(" CFL_EXTRA_GRACE_PERIOD: true"), "{step}");
+}
+
+#[test]
+fn pruning_fails_unless_every_schedule_passes() {
+    for (kind, code) in [
+        ("crash", 1),
+        ("leak", 1),
+        ("oom", 1),
+        ("timeout", 1),
+        ("slow-unit", 0),
+    ] {
+        let artifact = format!("out/artifacts/lock/address/{kind}-0123");
+        let repository = Repository::new(&["fuzz/Cargo.toml", &artifact]);
+        repository.create_workflows(".", 0);
+
+        let output = repository.run_nightly_step("every schedule has passed");
+        assert_eq!(output.status.code(), Some(code), "{kind}");
+    }
+}
+
+/// Returns how long ClusterFuzzLite fuzzes each target, if their options have a `fork` line.
+fn fuzzing_times(seconds: i64, targets: i64) -> Vec<i64> {
+    let (mut rest, mut times) = (seconds, Vec::new());
+    for waiting in (1..=targets).rev() {
+        let time = (rest / waiting).max(seconds / targets) - 100;
+        rest -= time;
+        times.push(time);
+    }
+    times
+}
+
+#[test]
+fn the_nightly_workflow_fuzzes_for_an_hour_and_each_target_for_a_minute() {
+    for targets in [1, 6, 23, 24, 40, 100] {
+        let options = Vec::from_iter((0..targets).map(|it| format!("build-out/{it}.options")));
+        let files = options.iter().map(String::as_str);
+        let repository = Repository::new(&Vec::from_iter(files.chain(["fuzz/Cargo.toml"])));
+        repository.create_workflows(".", 0);
+
+        let step = repository.nightly_step("mode: batch");
+        assert!(step.contains("fuzz-seconds: ${{ steps.time.outputs.seconds }}"));
+        text(repository.run_nightly_step("id: time"), 0);
+        let outputs = repository.read("outputs");
+        let seconds = outputs.trim().strip_prefix("seconds=").unwrap();
+
+        let times = fuzzing_times(seconds.parse().unwrap(), targets);
+        assert!(times.iter().all(|time| *time >= 60), "{times:?}");
+        assert!(
+            targets > 23 || times.iter().sum::<i64>() == 3600,
+            "{times:?}"
+        );
+    }
 }

@@ -33,7 +33,7 @@ jobs:
   fuzz:
     needs: branch
     runs-on: ubuntu-latest
-    timeout-minutes: 180
+    timeout-minutes: 360
     strategy:
       fail-fast: false
       matrix:
@@ -45,16 +45,31 @@ jobs:
           github-token: ${{ secrets.GITHUB_TOKEN }}
           # By default, the build passes even if a few targets fail to start.
           allowed-broken-targets-percentage: 0
+        env:
+          # Keeps the last 100 seconds of each target's share free for reporting a hang or a verdict.
+          CFL_EXTRA_GRACE_PERIOD: true
+      # A target passes its unused grace period on to the others, so the hour needs only one. With more
+      # than 23 targets, the run takes longer so that each still gets a minute.
+      - name: Allot an hour to the targets
+        id: time
+        run: |
+          targets=(build-out/*.options)
+          least=$(( ${#targets[@]} * (60 + 100) ))
+          hour=$(( 3600 + 100 ))
+          echo "seconds=$(( least > hour ? least : hour ))" >>"$GITHUB_OUTPUT"
       - uses: google/clusterfuzzlite/actions/run_fuzzers@v1
         with:
           language: rust
           mode: batch
-          # All targets share this time.
-          fuzz-seconds: 3600
+          fuzz-seconds: ${{ steps.time.outputs.seconds }}
+          # ClusterFuzzLite cannot reproduce an "unknown" verdict, or a hang of over 30 seconds.
           report-unreproducible-crashes: true
           github-token: ${{ secrets.GITHUB_TOKEN }}
           storage-repo: ${{ env.CORPUS_REPOSITORY }}
           storage-repo-branch: ${{ env.CORPUS_BRANCH }}
+        env:
+          # Hangs are ignored by default, and this version of the action has no input for them.
+          REPORT_TIMEOUTS: true
       # ClusterFuzzLite gives every machine's upload the same name, so only the first would be kept.
       - uses: actions/upload-artifact@v7
         if: failure()
@@ -79,9 +94,9 @@ jobs:
           github-token: ${{ secrets.GITHUB_TOKEN }}
           storage-repo: ${{ env.CORPUS_REPOSITORY }}
           storage-repo-branch: ${{ env.CORPUS_BRANCH }}
-      # ClusterFuzzLite drops a schedule that has started to fail, and reports nothing.
+      # ClusterFuzzLite drops a schedule that has started to fail or hang, and reports nothing.
       - name: Check that every schedule has passed
-        run: test -z "$(find out/artifacts -type f -name 'crash-*')"
+        run: test -z "$(find out/artifacts -type f ! -name 'slow-unit-*')"
       - uses: actions/upload-artifact@v7
         if: failure()
         with:
