@@ -8,6 +8,15 @@ cd "$SRC/modelfuzz"
 
 # modelfuzz targets have a `main` of their own, and the service's libFuzzer cannot be linked without its `main`.
 export RUSTFLAGS="${RUSTFLAGS:-} -Clink-arg=-Wl,--allow-multiple-definition"
+# This lets schedules preempt tokio's tasks.
+RUSTFLAGS+=" --cfg=tokio_unstable"
+
+# The service cannot read the profiles that Rust's own runtime writes.
+if [ "$SANITIZER" = coverage ]; then
+  runtime=$(mktemp --suffix=.o)
+  "$CC" -std=gnu23 -fPIC -c src/new/templates/ci/profile.c -o "$runtime"
+  RUSTFLAGS+=" -Zno-profiler-runtime -Clink-arg=$runtime"
+fi
 
 # build CARGO_OPTION...: builds some targets into the directory $built.
 build() {
@@ -44,6 +53,9 @@ why_not() {
 add() {
   cp "$2" "$OUT/$1"
   cp fuzz/oss-fuzz/target.options "$OUT/$1.options"
+  # ClusterFuzzLite never forks, but any `fork` option takes 100 seconds from a target's share of
+  # the time, and makes a shorter share an error.
+  [ -z "${CIFUZZ:-}" ] || sed -i '/^fork\b/d' "$OUT/$1.options"
 
   [ ! -f "fuzz/oss-fuzz/$1.modelfuzz" ] || cp "fuzz/oss-fuzz/$1.modelfuzz" "$OUT/"
   [ ! -f "dictionaries/$1.dict" ] || cp "dictionaries/$1.dict" "$OUT/"

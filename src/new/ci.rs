@@ -14,7 +14,7 @@ use crate::Ended;
 use crate::project::{current_directory, nearest_with};
 
 /// Output paths, relative to the repository root, and their templates.
-const TEMPLATES: [(&str, &str); 6] = [
+const TEMPLATES: [(&str, &str); 7] = [
     (
         ".github/workflows/modelfuzz-pull-request.yml",
         include_str!("templates/ci/pull-request.yml"),
@@ -35,7 +35,14 @@ const TEMPLATES: [(&str, &str); 6] = [
         ".clusterfuzzlite/target.options",
         include_str!("templates/ci/target.options"),
     ),
-    (".clusterfuzzlite/project.yaml", "language: rust\n"),
+    (
+        ".clusterfuzzlite/profile.c",
+        include_str!("templates/ci/profile.c"),
+    ),
+    (
+        ".clusterfuzzlite/project.yaml",
+        "language: rust\nbase_os_version: ubuntu-24-04\n",
+    ),
 ];
 
 /// The workflow for cluster files, and its template.
