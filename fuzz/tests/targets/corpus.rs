@@ -356,12 +356,14 @@ fn every_file_of_a_corpus_can_be_an_argument() {
 #[test]
 #[cfg(feature = "raft_rs")]
 fn a_stall_is_found_behind_other_schedules() {
+    const BUG: &str = "--inject=silent_non_voter";
+
     let directory = Directory::new();
     directory.create("corpus");
     let stall = crate::runner::repository("tests/findings/raft_rs/silent_non_voter.txt");
     directory.run(
         "raft_rs",
-        &format!("-exact_artifact_path=stall {}", stall.display()),
+        &format!("{BUG} -exact_artifact_path=stall {}", stall.display()),
         CRASH,
     );
 
@@ -373,7 +375,7 @@ fn a_stall_is_found_behind_other_schedules() {
     )
     .unwrap();
     directory
-        .run("raft_rs", "replay corpus", FAILURE)
+        .run("raft_rs", &format!("replay corpus {BUG}"), FAILURE)
         .prints(&name(2));
 }
 

@@ -282,7 +282,7 @@ fn a_corpus_may_contain_any_file() {
     for (name, bytes) in [
         ("empty", vec![]),
         ("odd", vec![7; 3]),
-        ("large", vec![0x55; 100_000]),
+        ("large", vec![0x05; 100_000]),
     ] {
         directory.write(&format!("corpus/{name}"), bytes);
     }

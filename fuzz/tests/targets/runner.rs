@@ -126,7 +126,7 @@ impl Directory {
         fs::create_dir(self.path().join(name)).unwrap();
     }
 
-    /// Creates a directory with files of random bytes. Each file is a schedule.
+    /// Creates a directory with files of random bytes. Each file is a schedule, named like those of a search.
     pub fn create_corpus(&self, name: &str, files: u64, choices: usize) {
         self.create(name);
         for number in 0..files {
@@ -134,7 +134,7 @@ impl Directory {
             let bytes: Vec<u8> = (0..choices * CHOICE_BYTES)
                 .map(|_| rng.below(256) as u8)
                 .collect();
-            self.write(&format!("{name}/{number}"), bytes);
+            self.write(&format!("{name}/{number:040}"), bytes);
         }
     }
 

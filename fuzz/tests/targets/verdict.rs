@@ -49,7 +49,7 @@ fn commands_that_do_not_search_have_no_such_verdict() {
         "-runs=4",
         "-runs=4 --jobs=2",
         "-runs=0 corpus",
-        "corpus/1",
+        &format!("corpus/{:040}", 1),
         "-merge=1 merged corpus",
     ] {
         let output = run(&directory, arguments, SUCCESS);
