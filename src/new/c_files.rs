@@ -1,7 +1,7 @@
 //! Source files for a target that uses the C interface.
 
 use super::actions::{Action, Domain};
-use super::crate_files::Language;
+use super::crate_files::{Language, build_script};
 use super::outline::Outline;
 use super::template::fill;
 
@@ -38,7 +38,7 @@ pub fn language(name: &str) -> Language {
 
 /// Returns the files that do not depend on the spec, as `(path, contents)` pairs.
 pub fn files(name: &str) -> Vec<(String, String)> {
-    let build_script = fill(
+    let build = fill(
         include_str!("templates/build.rs.txt"),
         &[("name", name.to_owned())],
     );
@@ -46,7 +46,7 @@ pub fn files(name: &str) -> Vec<(String, String)> {
     let source = include_str!("templates/system.c.txt");
 
     vec![
-        ("build.rs".to_owned(), build_script),
+        ("build.rs".to_owned(), build_script(&build)),
         ("modelfuzz.h".to_owned(), header.to_owned()),
         (format!("{name}.c"), source.to_owned()),
     ]

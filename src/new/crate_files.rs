@@ -28,6 +28,11 @@ pub struct Language {
     pub report: &'static str,
 }
 
+/// Completes a language's build script with the functions that embed the API spec.
+pub fn build_script(start: &str) -> String {
+    start.to_owned() + include_str!("templates/api_files.rs.txt")
+}
+
 /// Returns the name of a target's crate.
 pub fn crate_name(name: &str) -> String {
     format!("{name}_target")
@@ -54,10 +59,8 @@ pub fn files(
         ("build", language.build_dependencies.to_owned()),
     ];
     let manifest = fill(include_str!("templates/manifest.toml.txt"), &values);
-    let api_files = include_str!("templates/api_files.rs.txt");
 
     vec![
-        ("api_files.rs".to_owned(), api_files.to_owned()),
         ("Cargo.toml".to_owned(), manifest),
         ("README.md".to_owned(), readme(outline, name, language)),
         ("src/lib.rs".to_owned(), target(outline, name, language)),

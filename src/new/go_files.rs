@@ -1,7 +1,7 @@
 //! The source files of a target whose system is written in Go.
 
 use super::actions::{Action, Domain, Parameter};
-use super::crate_files::Language;
+use super::crate_files::{Language, build_script};
 use super::names::camel;
 use super::outline::Outline;
 use super::template::fill;
@@ -94,14 +94,14 @@ pub fn language() -> Language {
 
 /// Returns the files that do not depend on the spec, as `(path, contents)` pairs.
 pub fn files(name: &str) -> Vec<(String, String)> {
-    let build_script = include_str!("templates/go_build.rs.txt");
+    let build = include_str!("templates/go_build.rs.txt");
 
     let manifest = format!("module {name}\n\ngo {GO_VERSION}\n");
     let values = [("name", name.to_owned())];
     let main = fill(include_str!("templates/main.go.txt"), &values);
 
     let mut files = vec![
-        ("build.rs".to_owned(), build_script.to_owned()),
+        ("build.rs".to_owned(), build_script(build)),
         ("go/go.mod".to_owned(), manifest),
         ("go/main.go".to_owned(), main),
     ];

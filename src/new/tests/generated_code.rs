@@ -180,9 +180,7 @@ fn the_go_build_script_watches_other_modules() {
 
     let project = Project::with(&[]);
     let root = &project.path("");
-    for file in ["build.rs", "api_files.rs"] {
-        project.write(file, &generated(VOTES, "go", &format!("fuzz/votes/{file}")));
-    }
+    project.write("build.rs", &generated(VOTES, "go", "fuzz/votes/build.rs"));
     project.write(
         "go/go.mod",
         "module votes\n\ngo 1.25\n\n\
