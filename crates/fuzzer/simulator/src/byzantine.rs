@@ -236,13 +236,14 @@ impl<N: Node> Cluster<N> {
         mut fault: Fault,
         trace: &mut Trace,
     ) -> Option<Fault> {
+        // A `forge` that runs out of bytes may make the same message every time, which losing it would not show.
         let is_controlled = attack == Attack::Forge && self.control == Some(Control::NoForgeries);
         if is_controlled {
             fault.bytes.fill(0);
         }
 
         let (route, message, used) = self.compose(from, attack, &mut fault)?;
-        if is_controlled && used == 0 {
+        if is_controlled && used < Fault::BYTES {
             self.sync_before_input(route.to, trace);
             return Some(fault);
         }

@@ -20,7 +20,7 @@ pub enum Control {
     FailTest,
     /// No message reaches a library's code.
     NoDeliveries,
-    /// `forge` gets only zeros. If it reads no bytes, its messages are lost.
+    /// Forged messages are lost. If `forge` uses up its bytes, it gets only zeros instead.
     NoForgeries,
     /// The messages in which twins contradict each other are lost.
     NoEquivocation,

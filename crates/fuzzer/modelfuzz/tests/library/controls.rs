@@ -133,13 +133,13 @@ fn data_must_live_on_the_simulated_disk() {
 fn the_api_spec_must_reject_a_wrong_result() {
     let with_read = |read: &str| {
         let text = format!(
-            "---- MODULE R ----\nVARIABLE x\nInit == x = 0\nWrite(value) == x' = value\n{read} /\\ x' = x\n===="
+            "---- MODULE R ----\nCONSTANT Nil\nVARIABLES x, result\nInit == x = Nil /\\ result = Nil\nWrite(value) == x' = value\n{read} /\\ x' = x\n===="
         );
         register(Slip::None, ApiSpec::module("R.tla", &text))
     };
 
-    assert!(verdict(&with_read("Read(result) == (x = 0 \\/ result = x)"), 60).is_ok());
-    for vacuous in ["Read == TRUE", "Read(result) == result = result"] {
+    assert!(verdict(&with_read("Read == result' = x"), 60).is_ok());
+    for vacuous in ["Read == TRUE", "Read == result' = result'"] {
         assert_eq!(
             verdict(&with_read(vacuous), 60),
             unchecked("api/read/result")

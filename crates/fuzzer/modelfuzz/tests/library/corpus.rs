@@ -61,7 +61,9 @@ impl Node for Stalling {
 }
 
 fn simulation() -> Simulation<Patient> {
-    Simulation::new("patient", |_| Patient::default()).max_choices(40)
+    Simulation::new("patient", |_| Patient::default())
+        .max_choices(40)
+        .waive("activity", "The nodes are independent.")
 }
 
 fn run(simulation: &Simulation<Patient>, runs: u64) -> Result<Summary, TestError> {
@@ -198,6 +200,7 @@ fn a_failure_of_the_stable_phase_is_found_at_every_position() {
     in_project(|| {
         // Each stable phase costs as much as many of these schedules.
         let simulation = Simulation::new("stalling", |_| Stalling::default())
+            .waive("activity", "The nodes are independent.")
             .operation(Operation::new("stall"))
             .after_healing("timers run", |it| it.running().all(|node| node.ticks > 40));
         let name = |position: usize| format!("../corpus/stalling/{position:04}-{:032}", 0);
@@ -300,7 +303,9 @@ fn only_the_corpus_of_fuzz_runs_is_cut_short() {
 #[test]
 fn a_corpus_in_the_wrong_place_makes_the_verdict_unknown() {
     in_project(|| {
-        let simulation = Simulation::new("kv-store", |_| Patient::default()).max_choices(40);
+        let simulation = Simulation::new("kv-store", |_| Patient::default())
+            .max_choices(40)
+            .waive("activity", "The nodes are independent.");
         let name = format!("0001-{:032}", 0);
         for directory in ["../corpus/kv-store", "../corpus/kv-store-2"] {
             write(&format!("{directory}/{name}"), binary("heal"));

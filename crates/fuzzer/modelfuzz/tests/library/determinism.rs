@@ -55,7 +55,9 @@ impl Node for Sender {
 }
 
 fn simulation(source: Source) -> Simulation<Sender> {
-    Simulation::new("sender", move |cx| Sender::start(&source, cx)).max_choices(30)
+    Simulation::new("sender", move |cx| Sender::start(&source, cx))
+        .max_choices(30)
+        .waive("activity", "The messages are discarded.")
 }
 
 fn run(simulation: &Simulation<Sender>) -> Result<Summary, TestError> {

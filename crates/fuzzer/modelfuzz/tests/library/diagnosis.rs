@@ -45,6 +45,7 @@ Safe == \A i \in Node : {invariant}
     ];
 
     Simulation::new("count", |_| Counter::default())
+        .waive("activity", "The nodes are independent.")
         .spec(SpecFiles::from_files(files, "Count.tla", "Count.cfg"))
         .disable(&[ChoiceKind::Crash])
         .max_choices(20)

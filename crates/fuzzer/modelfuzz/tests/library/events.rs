@@ -73,6 +73,7 @@ fn tiny(event: Option<Event>, counts: &'static [u64], checks: &str) -> Simulatio
 
     let script = Script { event, counts };
     Simulation::new("tiny", move |cx| Tiny::start(&script, cx))
+        .waive("activity", "The nodes are independent.")
         .nodes(2)
         .max_choices(10)
         .disable(&[ChoiceKind::Crash])
@@ -256,7 +257,8 @@ fn run_eager(may_commit: bool, checks: &str, failures: &TempDir) -> Result<Summa
     let simulation = Simulation::new("eager", move |_| Eager {
         may_commit,
         is_enabled: true,
-    });
+    })
+    .waive("activity", "The nodes are independent.");
     check_eager(simulation, checks, failures, 20)
 }
 

@@ -44,6 +44,7 @@ fn listeners(react: impl Fn(u32) + 'static) -> Simulation<Listener> {
         heard: 0,
         react: Rc::clone(&react),
     })
+    .waive("activity", "Only the test sees the messages.")
 }
 
 /// Three choices reach the function: two timeouts, and a delivery of both messages.

@@ -76,6 +76,7 @@ fn simulation(version: Version) -> Simulation<Peer> {
     Simulation::new("late", start)
         .nodes(2)
         .disable(&[ChoiceKind::Crash])
+        .waive("state", "Only some tests have a spec.")
 }
 
 const CONFIG: (&str, &str) = ("Notes.cfg", "INIT Init NEXT Next CONSTANT Node = {n1, n2}");

@@ -166,7 +166,10 @@ fn a_timer_that_is_always_set_hides_the_timeout() {
         cx.set_timer(Duration::from_secs(1), Elector::beat);
         Elector
     };
-    check(Simulation::new("elector", start), "`handler/timeout`");
+    check(
+        Simulation::new("elector", start).waive("activity", "The nodes are independent."),
+        "`handler/timeout`",
+    );
 }
 
 #[test]
@@ -229,7 +232,7 @@ fn a_module_that_is_never_loaded_is_refused() {
         let files = SpecFiles::new(modules, root, ("Checks.cfg", "INIT Init NEXT Next"));
         verdict(&pinger! {}.spec(files), 1)
     };
-    assert!(with_root("M.tla").starts_with("the spec lists Checks.tla, but its root module M.tla"));
+    assert!(with_root("M.tla").contains("the spec lists Checks.tla, but its root module M.tla"));
     assert!(!with_root("Checks.tla").contains("never loaded"));
 }
 
@@ -265,7 +268,9 @@ fn a_single_run_still_crashes_every_node() {
             cx.emit(Event::new("Start"));
             Table::default()
         };
-        let simulation = Simulation::new("fragile", start).max_choices(4);
+        let simulation = Simulation::new("fragile", start)
+            .max_choices(4)
+            .waive("activity", "The nodes are independent.");
         simulation.waive("state", "Only crashes matter.")
     };
 

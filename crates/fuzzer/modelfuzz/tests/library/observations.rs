@@ -33,6 +33,7 @@ fn observe(event: &Event, observations: &mut Vec<Observation>) -> Result<(), Ada
 
 fn error(oracle: &str, field: &'static str) -> TestError {
     let simulation = Simulation::new("usurpers", move |_| Usurper(field))
+        .waive("activity", "The nodes are independent.")
         .observe(&[oracle], observe)
         .max_choices(20);
     let directory = tempfile::tempdir().unwrap();

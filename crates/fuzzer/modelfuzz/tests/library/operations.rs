@@ -169,7 +169,11 @@ fn a_snapshot_keeps_the_numbers_and_results_of_calls() {
 }
 
 fn simulation(operations: impl IntoIterator<Item = Operation>) -> Simulation<List> {
-    let simulation = Simulation::new("list", List::start).max_choices(40);
+    let simulation = Simulation::new("list", List::start)
+        .max_choices(40)
+        .waive("activity", "The nodes are independent.")
+        .waive("results", "Only the calls matter.")
+        .waive("handler/call", "One test has no operations.");
     operations
         .into_iter()
         .fold(simulation, Simulation::operation)

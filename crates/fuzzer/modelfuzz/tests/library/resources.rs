@@ -60,6 +60,7 @@ impl Drop for Owner {
 fn only_one_cluster_exists_at_a_time() {
     let simulation = Simulation::new("owner", Owner::start)
         .operation(Operation::write())
+        .waive("activity", "The nodes are independent.")
         .reuse_thread()
         .max_choices(3);
     modelfuzz::test(&simulation).runs(20).run();

@@ -61,6 +61,7 @@ fn simulation_of(
 ) -> Simulation<Counter> {
     let config = ("M.cfg", "INIT Init NEXT Next CONSTANT Node = {n1, n2, n3}");
     Simulation::new("sizes", start)
+        .waive("activity", "The nodes are independent.")
         .sizes([3, 5])
         .spec_from_options(move |options| {
             SpecFiles::new([("M.tla", MODULE)], "M.tla", config).with_nodes("Node", options.nodes)
@@ -156,6 +157,7 @@ fn a_spec_that_does_not_follow_the_size_is_a_setup_error() {
         let config = format!("INIT Init NEXT Next CONSTANT Node = {{{nodes}}}");
         let spec = SpecFiles::new([("M.tla", MODULE)], "M.tla", ("M.cfg", &config));
         let simulation = Simulation::new("sizes", Counter::start)
+            .waive("activity", "The nodes are independent.")
             .sizes(sizes)
             .spec(spec);
 

@@ -65,7 +65,9 @@ fn counters(cache: Cache, saves: bool) -> Simulation<Counter> {
         cache,
         saves,
     };
-    Simulation::new("counters", start).max_choices(40)
+    Simulation::new("counters", start)
+        .max_choices(40)
+        .waive("activity", "Only an assertion reads the messages.")
 }
 
 mod store {

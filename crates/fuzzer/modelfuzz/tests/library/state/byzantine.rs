@@ -110,7 +110,7 @@ impl Node for Voter {
     }
 }
 
-fn without_spec(bug: Bug) -> Simulation<Voter> {
+fn voters(bug: Bug) -> Simulation<Voter> {
     let start = move |cx: &mut Context<'_, Voter>| Voter {
         id: cx.id(),
         bug,
@@ -122,10 +122,14 @@ fn without_spec(bug: Bug) -> Simulation<Voter> {
         .disable(&[ChoiceKind::Crash])
 }
 
+fn without_spec(bug: Bug) -> Simulation<Voter> {
+    voters(bug).waive("state", "Only some tests have a spec.")
+}
+
 fn with_spec(bug: Bug, constants: &str, text: &str) -> Simulation<Voter> {
     let module = ("Votes.tla", text);
     let config = format!("INIT Init NEXT Next CONSTANTS {constants}");
-    without_spec(bug)
+    voters(bug)
         .spec(SpecFiles::new(
             [module],
             "Votes.tla",
@@ -368,7 +372,7 @@ fn a_panic_in_forge_is_the_adapters() {
     let simulation = without_spec(Bug::None).faulty(&[N3]);
     let error = search(&simulation.forge(|_, seen, _| Ok(seen[0]))).unwrap_err();
     assert!(
-        error.starts_with("the adapter's `forge` function panicked at"),
+        error.contains("the adapter's `forge` function panicked at"),
         "{error}"
     );
 }
@@ -380,7 +384,7 @@ fn a_message_variable_that_is_not_named_is_a_setup_error() {
         "INIT Init NEXT Next CONSTANTS Corr = {n1, n2, n3} Faulty = {}",
     );
     let simulation =
-        without_spec(Bug::None).spec(SpecFiles::new([("Votes.tla", VOTES)], "Votes.tla", config));
+        voters(Bug::None).spec(SpecFiles::new([("Votes.tla", VOTES)], "Votes.tla", config));
 
     let error = search(
         &simulation
@@ -389,7 +393,7 @@ fn a_message_variable_that_is_not_named_is_a_setup_error() {
     )
     .unwrap_err();
     assert!(
-        error.starts_with("a node sends a message that the spec keeps in `dones`"),
+        error.contains("a node sends a message that the spec keeps in `dones`"),
         "{error}"
     );
 }

@@ -142,6 +142,7 @@ fn with_crashes(quirk: Quirk, module: &str, constants: &str) -> Simulation<Peer>
         .spec(files)
         .max_choices(30)
         .disable(&[ChoiceKind::Duplicate, ChoiceKind::Drop])
+        .waive("handler/spec_messages", "Only some specs have messages.")
 }
 
 fn simulation(quirk: Quirk, module: &str, constants: &str) -> Simulation<Peer> {
@@ -364,6 +365,16 @@ fn the_summary_says_what_is_not_compared() {
     );
 }
 
+#[track_caller]
+fn assert_undeclared(simulation: &Simulation<Peer>, action: &str) {
+    match search(simulation) {
+        Err(TestError::Setup(text)) => {
+            assert_has(&text, &[&format!("conformance/fault-action/{action}")])
+        }
+        other => panic!("expected a setup error, found {other:?}"),
+    }
+}
+
 #[test]
 fn renaming_the_restart_action_cannot_hide_a_bug() {
     for name in ["Recover", "RestartFollower", "Wipe"] {
@@ -375,10 +386,7 @@ fn renaming_the_restart_action_cannot_hide_a_bug() {
         let gossip = |quirk| with_crashes(quirk, &spec, THREE).message_variable("net");
         let declared = |quirk| gossip(quirk).fault_action(FaultAction::Restart, name);
 
-        assert_unknown(
-            &gossip(Quirk::ForgetsAtThree),
-            &[&format!("conformance/fault-action/{name}")],
-        );
+        assert_undeclared(&gossip(Quirk::ForgetsAtThree), name);
         assert_fails(&declared(Quirk::ForgetsAtThree), &["the code has 1"]);
         assert_eq!(
             search(&declared(Quirk::None)).unwrap().to_string(),
@@ -488,7 +496,7 @@ fn nesting_the_restart_action_cannot_hide_a_bug() {
     };
 
     assert_fails(&nested_in("OriginalNext"), &["the code has 1"]);
-    assert_unknown(&nested_in("Step"), &["conformance/fault-action/Step"]);
+    assert_undeclared(&nested_in("Step"), "Step");
 }
 
 #[test]
