@@ -10,6 +10,7 @@ use modelfuzz_core::SpecFiles;
 ///
 /// List the configuration first, then the root module, then any other modules it needs apart from
 /// the standard ones. As with [`include_str!`], paths are relative to the current source file.
+/// A module that the root module never loads is a setup error.
 #[macro_export]
 macro_rules! include_spec {
     ($config:literal, $($module:literal),+ $(,)?) => {

@@ -29,9 +29,6 @@ pub fn run(
     let before = test.start.elapsed();
     let session = Session::new(target, parameters.settings(target)?)?;
     helpers.note_set_up(test.start.elapsed() - before);
-    if parameters.expected.is_none() {
-        session.require_verdict()?;
-    }
 
     let (corpus, mut session) = match test.failures {
         Some(_) => corpus::replay_all(test, session, helpers)?,
@@ -40,6 +37,9 @@ pub fn run(
     let session = &mut session;
     let preparation = test.start.elapsed();
 
+    if parameters.expected.is_none() {
+        session.require_verdict()?;
+    }
     session.checks_determinism = true;
     session.search.add_missing_faults(&mut session.runner);
 

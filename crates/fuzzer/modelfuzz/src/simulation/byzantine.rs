@@ -40,7 +40,8 @@ impl<N: Node + 'static> Simulation<N> {
     /// ```
     ///
     /// It gets the node, the messages from and to faulty nodes, oldest first, and ten bytes of the
-    /// schedule. Sign with the node's own key, so that no correct node is impersonated. An error skips the choice.
+    /// schedule. Sign with the node's own key, so that no correct node is impersonated. An error skips the choice,
+    /// and a panic is a setup error.
     ///
     /// # Panics
     ///

@@ -83,7 +83,11 @@ fn the_search_continues_after_a_known_failure() {
     };
 
     // Only short schedules can avoid a second timeout.
-    let known = || simulation().known_failure("below two", "not fixed yet");
+    let known = || {
+        simulation()
+            .known_failure("below two", "not fixed yet")
+            .waive("activity", "The nodes are independent.")
+    };
     let error = run(known()).unwrap_err().to_string();
     assert!(error.contains("does not check `executions`"), "{error}");
 

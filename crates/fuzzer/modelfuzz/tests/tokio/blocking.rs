@@ -44,7 +44,11 @@ fn blocking_tasks_interleave_in_the_same_way_every_time() {
     for _ in 0..10 {
         assert_eq!(replay(&simulation, ""), lines);
     }
-    search(&simulation, 3).unwrap();
+    search(
+        &simulation.waive("activity", "The nodes are independent."),
+        3,
+    )
+    .unwrap();
 }
 
 #[test]

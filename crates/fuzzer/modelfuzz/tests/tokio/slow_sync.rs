@@ -37,6 +37,7 @@ fn a_backup_without_timers_syncs_before_the_primary_gives_up() {
     let simulation = Simulation::tokio("backup", start)
         .nodes(2)
         .max_choices(20)
+        .waive("control/wipe", "Nothing reads the value.")
         .operation(Operation::write(), async |host, call| {
             write(host, call.argument("value")?).await
         });
