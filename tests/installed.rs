@@ -207,8 +207,8 @@ fn a_shared_library_is_fuzzed_without_a_project() {
     let length = |path: &str| run("replay", &format!("{path} --format=schedule"), 0).len();
     assert!(length(&short) < length(&failure));
 
-    // libFuzzer neither reads nor writes text.
-    assert_contains(&run("run", &short, 2), "use `modelfuzz replay`");
+    // A run reads text, but libFuzzer cannot write it.
+    assert_contains(&run("run", &short, 77), labelled(&found, "failure: "));
     run("run", "--runs=1 -exact_artifact_path=bug.txt", 2);
 
     run("minimize", &failure, 0);

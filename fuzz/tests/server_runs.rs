@@ -185,6 +185,7 @@ fn a_campaign_does_not_take_a_suppressed_or_disabled_bug_for_fixed() {
         &["ignored: ", "suppressed as a known failure: a test"],
     );
 
+    fs::remove_file(cluster.0.path().join("night/corpus/lose.txt")).unwrap();
     let round = "campaign night --jobs=1 --runs=4 --disable=crash";
     cluster.run(
         round,

@@ -52,10 +52,10 @@ fn check_target_accepts_good_targets() {
 
     // A target with operations also gets a table of its calls.
     for (output, checks) in [
-        (directory.canary("check-target --runs=10", SUCCESS), 11),
+        (directory.canary("check-target --runs=10", SUCCESS), 12),
         (
             directory.micro_raft("check-target --runs=5 --nodes=4 --oracles=all", SUCCESS),
-            12,
+            15,
         ),
     ] {
         assert_eq!(lines(&output, "ok").len(), checks, "{output:#?}");

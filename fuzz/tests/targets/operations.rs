@@ -331,7 +331,11 @@ fn a_library_can_name_a_file_as_its_api_spec() {
 /// modelfuzz loads the library early, to read its operations.
 #[test]
 fn a_library_keeps_its_signal_handlers() {
-    let output = run(&library("USES_SIGNALS"), "-runs=10 -seed=1", SUCCESS);
+    let output = run(
+        &library("USES_SIGNALS"),
+        "-runs=10 -seed=1 --nodes=1",
+        SUCCESS,
+    );
 
     // Each of the 1,200 choices has room for a call.
     output.reports(" lim: 19200 ");

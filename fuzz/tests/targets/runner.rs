@@ -27,6 +27,10 @@ pub const CRASH: i32 = 77;
 /// Arguments for a reproducible run that draws only random schedules.
 pub const RANDOM: &str = "--coverage=none -seed=1 -verbosity=0";
 
+/// Stands for a waiver for a library without messages. The waiver itself has spaces, which separate arguments here.
+pub const INDEPENDENT: &str = "INDEPENDENT";
+const WAIVER: &str = "--waive=activity -- The nodes are independent.";
+
 /// A schedule that triggers the fatal bugs of `canary`: the first node has five timeouts while the
 /// last node is down. Six choices are enough.
 pub const FAILING_SCHEDULE: &str = "timeout n1\n\
@@ -76,7 +80,11 @@ impl Directory {
     pub fn command(&self, target: &str, arguments: &str) -> Command {
         let mut command = Command::new(binary(target));
         command
-            .args(arguments.split_whitespace())
+            .args(
+                arguments
+                    .split_whitespace()
+                    .map(|it| if it == INDEPENDENT { WAIVER } else { it }),
+            )
             .current_dir(self.path())
             .env_remove("MODELFUZZ_OPTIONS")
             .env("PATH", &*PATH_WITH_CLI)

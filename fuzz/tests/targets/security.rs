@@ -329,7 +329,7 @@ fn corrupt_schedules_and_corpora_cause_no_panic() {
 
         let output = Output::of(&mut directory.command("canary", &format!("{command} {file}")));
         assert!(
-            matches!(output.code, Some(SUCCESS | USAGE | DIFFERS)),
+            matches!(output.code, Some(SUCCESS | USAGE | DIFFERS | UNKNOWN)),
             "{command} {file}: {output:#?}"
         );
         codes.extend(output.code);

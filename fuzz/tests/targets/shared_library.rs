@@ -4,7 +4,8 @@
 use std::process::Command;
 
 use crate::runner::{
-    CRASH, DIFFERS, Directory, FAILURE, Output, RANDOM, SUCCESS, TIMEOUT, USAGE, repository,
+    CRASH, DIFFERS, Directory, FAILURE, INDEPENDENT, Output, RANDOM, SUCCESS, TIMEOUT, USAGE,
+    repository,
 };
 
 /// The bugs in `shared_library.c`. Each is a macro defined as its index.
@@ -207,7 +208,7 @@ fn bugs_of_a_library_are_failures() {
         );
     }
 
-    run("NONE", &format!("{RANDOM} -runs=50"), SUCCESS);
+    run("NONE", &format!("{RANDOM} -runs=50 {INDEPENDENT}"), SUCCESS);
 }
 
 #[test]

@@ -1,11 +1,14 @@
 //! Runs that find no failure but must not pass, and assertions in C libraries.
 
-use crate::runner::{CRASH, DIFFERS, Directory, FAILURE, INTERRUPTED, Output, SUCCESS, UNKNOWN};
+use crate::runner::{
+    CRASH, DIFFERS, Directory, FAILURE, INDEPENDENT, INTERRUPTED, Output, SUCCESS, UNKNOWN,
+};
 use crate::shared_library::{CONFIG, SPEC, library};
 
 #[track_caller]
 fn run(directory: &Directory, arguments: &str, code: i32) -> Output {
-    let arguments = format!("{arguments} --library=libsystem.so --no-model --oracles=none");
+    let arguments =
+        format!("{arguments} --library=libsystem.so --no-model --oracles=none {INDEPENDENT}");
     directory.run("shared_library", &arguments, code)
 }
 
@@ -31,7 +34,7 @@ fn a_run_in_which_no_call_succeeds_has_the_verdict_unknown() {
 
 #[test]
 fn a_shared_library_takes_waivers_on_its_command_line() {
-    let arguments = "-runs=20 --library=libsystem.so --no-model --oracles=none";
+    let arguments = "-runs=20 --library=libsystem.so --no-model --oracles=none --nodes=1";
     let directory = library("SILENT");
     let mut command = directory.command("shared_library", arguments);
 
@@ -89,7 +92,8 @@ fn a_run_ends_with_the_actions_that_never_happened() {
     directory.write("Any.cfg", CONFIG);
 
     for jobs in [1, 2] {
-        let arguments = format!("-runs=20 --jobs={jobs} --library=libsystem.so --spec=Any.tla");
+        let arguments =
+            format!("-runs=20 --jobs={jobs} --library=libsystem.so --spec=Any.tla {INDEPENDENT}");
         let output = directory.run("shared_library", &arguments, SUCCESS);
         output.reports("\nmodelfuzz: actions that never occurred: Lose\n");
     }

@@ -108,7 +108,8 @@ fn each_of_the_users_seeds_runs_or_is_reported() {
     project.expect(ROUND, UNKNOWN, "invalid.txt is not a schedule");
 
     fs::remove_file(project.path("night/corpus/invalid.txt")).unwrap();
-    project.expect(ROUND, PASSED, "such as `call n1 compact`");
+    project.expect(ROUND, UNKNOWN, "disabled.txt contains the disabled choice");
+    fs::remove_file(project.path("night/corpus/disabled.txt")).unwrap();
 
     // This server is so slow that a worker samples a single schedule.
     let text = fs::read_to_string(project.path("night/state.json")).unwrap();

@@ -19,10 +19,11 @@ const MERGE: &str = "campaign night --merge --seconds=1 --max-choices=3";
 impl Project {
     /// Sets up `counter.c`, with a seed that reaches its bug.
     fn counter(flags: &[&str]) -> Project {
-        let project = Project::of(
+        let mut project = Project::of(
             env!("CARGO_BIN_EXE_shared_library"),
             "--library=counter.so --spec=Count.tla",
         );
+        project.waiver = Some("--waive=activity -- The nodes only count.");
         project.write("Count.tla", SPEC);
         project.write(
             "Count.cfg",

@@ -60,6 +60,8 @@ struct Project {
     directory: TempDir,
     binary: &'static str,
     option: &'static str,
+    /// A further argument for searches.
+    waiver: Option<&'static str>,
     /// Further words for the store, which it gets through the environment.
     words: &'static str,
 }
@@ -70,6 +72,7 @@ impl Project {
             directory: tempfile::tempdir().unwrap(),
             binary,
             option,
+            waiver: None,
             words: "",
         }
     }
@@ -141,9 +144,13 @@ impl Project {
     /// Runs a command, and checks its exit code and a part of its output. Returns the output.
     #[track_caller]
     fn expect(&self, command: &str, code: i32, part: &str) -> String {
+        let is_search = !["replay", "minimize", "coverage", "merge"]
+            .iter()
+            .any(|it| command.starts_with(it));
         let output = Command::new(self.binary)
             .args(command.split_whitespace())
             .args(self.option.split(' '))
+            .args(self.waiver.filter(|_| is_search))
             .env("WORDS", self.words)
             .current_dir(&self.directory)
             .output()

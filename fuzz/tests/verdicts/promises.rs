@@ -36,7 +36,7 @@ fn a_short_search_causes_the_crash_that_it_has_missed() {
 #[test]
 fn tolerating_a_minority_needs_a_stable_call() {
     let project = Project::store("replicate", &[REPLICAS, "check.tolerates_minority = true"]);
-    project.search(WRITE, UNKNOWN, "`minority`");
+    project.search(WRITE, INVALID, "waive `minority`");
 }
 
 #[test]

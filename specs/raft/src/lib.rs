@@ -23,7 +23,7 @@ mod parts;
 
 use modelfuzz::{Api, ApiSpec};
 
-pub use modules::{EVENTS, PAPER, PARTS, PRE_VOTE, RAFT, RETRIED_READS, SHARED};
+pub use modules::{EVENTS, PAPER, PARTS, PRE_VOTE, RAFT, RETRIED_READS, SHARED, SNAPSHOTS};
 pub use observe::observe;
 pub use parts::{
     COMPACT_EVERY, Part, Parts, Transition, changed_member, retried, transferee, wanted_members,

@@ -41,12 +41,15 @@ pub const PAPER: (&str, &str) = module!("RaftPaper");
 /// The `RaftPreVote` module, which adds only pre-votes.
 pub const PRE_VOTE: (&str, &str) = module!("RaftPreVote");
 
+/// The `RaftSnapshots` module, which adds only snapshots.
+pub const SNAPSHOTS: (&str, &str) = module!("RaftSnapshots");
+
 /// The optional parts' modules, and the `RaftParts` module, which adds them to `RaftEvents`.
 pub const PARTS: [(&str, &str); 8] = [
     module!("RaftParts"),
     module!("RaftRetriedReads"),
     PRE_VOTE,
-    module!("RaftSnapshots"),
+    SNAPSHOTS,
     module!("RaftMembership"),
     module!("RaftJoint"),
     module!("RaftLearners"),

@@ -44,9 +44,9 @@ impl SpecFiles {
         let all = modules.into_iter().chain([config]);
         let files = Vec::from_iter(all.map(|(name, text)| (name.to_owned(), text.to_owned())));
 
-        let modules = &files[..files.len() - 1];
+        let modules = files[..files.len() - 1].iter().map(|(name, _)| name);
         SpecFiles {
-            listed: modules.iter().map(|(name, _)| name.clone()).collect(),
+            listed: modules.filter(|name| *name != root).cloned().collect(),
             ..SpecFiles::from_files(files, root, config.0)
         }
     }

@@ -35,7 +35,8 @@ impl Project {
     /// Returns the verdict for a test whose corpus, or a part of it, is where the test does not look.
     pub fn misplaced_corpus(&self, name: &str) -> Option<String> {
         let expected = self.root.join("corpus").join(name);
-        let real = expected.canonicalize().ok();
+        let replayed = [expected.clone(), self.root.join("fuzz/corpus").join(name)];
+        let replayed = Vec::from_iter(replayed.iter().flat_map(|it| it.canonicalize()));
 
         let mut parents = (0..=self.levels).flat_map(|level| PARENTS.map(|it| up(level).join(it)));
         let found = parents.find_map(|parent| {
@@ -43,8 +44,8 @@ impl Project {
             let mut paths = Vec::from_iter(children.map(|it| it.path()));
             paths.sort();
 
-            // A link, or a file system that ignores case, may give the expected directory another name.
-            let is_elsewhere = |path: &Path| !real.as_ref().is_some_and(|it| is_in(path, it));
+            // A link, or a file system that ignores case, may give a replayed directory another name.
+            let is_elsewhere = |path: &Path| !replayed.iter().any(|it| is_in(path, it));
             (paths.into_iter()).find(|path| is_meant_for(path, name) && is_elsewhere(path))
         })?;
 

@@ -26,7 +26,7 @@ mod storage;
 mod types;
 
 use modelfuzz::{Operation, Options, Simulation, SpecFiles, TargetError};
-use raft_spec::{EVENTS, PARTS, RAFT, known_bugs};
+use raft_spec::{EVENTS, RAFT, SNAPSHOTS, known_bugs};
 
 use node::Server;
 use settings::{KNOWN_BUGS, Settings};
@@ -81,7 +81,7 @@ fn settings(options: &Options) -> Result<Settings, TargetError> {
 
 fn spec(options: &Options) -> Result<SpecFiles, TargetError> {
     let config = configuration(options)?;
-    let modules = [&RAFT[..], &PARTS, &[EVENTS], &MODULES].concat();
+    let modules = [&RAFT[..], &[EVENTS, SNAPSHOTS], &MODULES].concat();
 
     SpecFiles::new(modules, MODULES[0].0, (CONFIG.0, &config)).with_nodes("Server", options.nodes)
 }

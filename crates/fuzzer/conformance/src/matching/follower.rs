@@ -164,9 +164,9 @@ impl StateFollower<'_> {
         }
 
         let mut context = self.matcher.context(self.stepper);
-        if let Some(variable) =
-            context.unnamed_variable(&seen.report.sent, history.belief.reported.hidden)
-        {
+        let reported = &history.belief.reported;
+        let unreported = reported.hidden | !reported.observed;
+        if let Some(variable) = context.unnamed_variable(&seen.report.sent, unreported) {
             let name = &self.stepper.spec.variables()[variable];
             return Err(Failure::from_setup_error(format!(
                 "a node sends a message that the spec keeps in `{name}`, which is not a message variable\n\

@@ -47,7 +47,7 @@ impl Context<'_> {
     }
 
     /// Returns a variable that the user should have named, because only it gets one of these messages in the spec.
-    pub(super) fn unnamed_variable(&mut self, sent: &[Message], hidden: u64) -> Option<usize> {
+    pub(super) fn unnamed_variable(&mut self, sent: &[Message], unreported: u64) -> Option<usize> {
         // The records in other containers are not known, and only sets can be combined.
         let matcher = self.matcher;
         let network = (matcher.network).filter(|it| !it.counts_copies && !it.has_slots)?;
@@ -69,7 +69,7 @@ impl Context<'_> {
             if !matcher.sent_records.iter().any(|it| self.fits(message, it)) {
                 let candidates = others
                     .iter()
-                    .filter(|it| bit(it.variable) & hidden & !matcher.outboxes != 0);
+                    .filter(|it| bit(it.variable) & unreported & !matcher.outboxes != 0);
                 if let Some(record) = candidates.into_iter().find(|it| self.fits(message, it)) {
                     return Some(record.variable);
                 }

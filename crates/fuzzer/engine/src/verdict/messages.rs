@@ -14,7 +14,7 @@ use modelfuzz_core::system::Control;
 
 use super::obligations::{
     ACTIVITY, ASSERTION_PREFIX, CALLS, CONFORMANCE, EXECUTIONS, GOAL_PREFIX, LIVELOCK,
-    STATE_PREFIX, check_of,
+    STATE_PREFIX, STEP, check_of,
 };
 use super::{Ledger, Scope, Tally, Verdict};
 use crate::failure::Signature;
@@ -61,7 +61,10 @@ impl Ledger {
             }
         };
         if gaps.iter().any(is_root) {
-            gaps.retain(is_root);
+            // A message also seems to have no effect if its receiver reports nothing.
+            let is_idle = gaps.iter().any(|it| it.obligation.name == ACTIVITY);
+            let is_silent = |name: &str| name == STEP || name.starts_with(STATE_PREFIX);
+            gaps.retain(|it| is_root(it) || is_idle && is_silent(&it.obligation.name));
         }
 
         let mut text = String::new();

@@ -257,8 +257,7 @@ fn run_eager(may_commit: bool, checks: &str, failures: &TempDir) -> Result<Summa
     let simulation = Simulation::new("eager", move |_| Eager {
         may_commit,
         is_enabled: true,
-    })
-    .waive("activity", "The nodes are independent.");
+    });
     check_eager(simulation, checks, failures, 20)
 }
 
@@ -270,7 +269,10 @@ fn check_eager(
 ) -> Result<Summary, TestError> {
     let config = ("Eager.cfg", &*format!("INIT Init NEXT Next {checks}"));
     let spec = SpecFiles::new([("Eager.tla", EAGER_SPEC)], "Eager.tla", config);
-    let simulation = simulation.disable(&[ChoiceKind::Crash]).spec(spec);
+    let simulation = simulation
+        .disable(&[ChoiceKind::Crash])
+        .spec(spec)
+        .waive("activity", "The nodes are independent.");
 
     let test = modelfuzz::test(&simulation).failures(failures.path());
     test.runs(runs).try_run()

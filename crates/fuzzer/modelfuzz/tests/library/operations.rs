@@ -171,9 +171,7 @@ fn a_snapshot_keeps_the_numbers_and_results_of_calls() {
 fn simulation(operations: impl IntoIterator<Item = Operation>) -> Simulation<List> {
     let simulation = Simulation::new("list", List::start)
         .max_choices(40)
-        .waive("activity", "The nodes are independent.")
-        .waive("results", "Only the calls matter.")
-        .waive("handler/call", "One test has no operations.");
+        .waive("activity", "The nodes are independent.");
     operations
         .into_iter()
         .fold(simulation, Simulation::operation)
@@ -187,7 +185,11 @@ fn error<N>(target: &Simulation<N>, directory: &Path) -> TestError {
 #[test]
 fn a_stored_schedule_names_its_calls_and_survives_a_new_operation() {
     let directory = tempdir().unwrap();
-    let found = error(&simulation(list_operations()), directory.path()).to_string();
+    let found = error(
+        &simulation(list_operations()).waive("results", "Only the panic matters."),
+        directory.path(),
+    )
+    .to_string();
     assert!(found.contains("its schedule to length 4:"), "{found}");
 
     let text = fs::read_to_string(&crate::files(&directory)[0]).unwrap();
@@ -212,7 +214,10 @@ fn a_stored_schedule_names_its_calls_and_survives_a_new_operation() {
 
 #[test]
 fn an_api_spec_without_operations_has_the_verdict_unknown() {
-    let simulation = simulation([]).nodes(1).api(ApiSpec::built_in("KeyValue"));
+    let simulation = simulation([])
+        .nodes(1)
+        .waive("handler/call", "There are no operations.")
+        .api(ApiSpec::built_in("KeyValue"));
 
     let error = modelfuzz::test(&simulation).runs(10).try_run().unwrap_err();
     let text = error.to_string();

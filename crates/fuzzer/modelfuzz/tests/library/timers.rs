@@ -220,6 +220,7 @@ impl Node for Writer {
 #[test]
 fn a_sync_does_not_wait_for_a_distant_timer() {
     let simulation = Simulation::new("writer", Writer::start)
+        .waive("control/wipe", "Nothing reads the writes.")
         .waive("activity", "The nodes are independent.")
         .operation(Operation::write())
         .max_choices(5)

@@ -279,5 +279,6 @@ fn no_message_arrives_before_it_was_sent() {
             modelfuzz::assert_sometimes!(true, "received");
         }
     });
+    let simulation = simulation.waive("activity", "Only assertions read the messages.");
     search(&simulation.require(&["received"]), 100).unwrap();
 }

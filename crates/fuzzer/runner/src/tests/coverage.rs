@@ -21,10 +21,7 @@ fn coverage_of_a_corpus_shows_what_is_missing() {
     let path = directory.path().display();
     let (out, err, exit) = run_line(&format!("coverage {path}"));
     assert_eq!((out.as_str(), exit), ("", Exit::Usage));
-    assert_eq!(
-        err,
-        format!("error: the directory {path} contains no schedules\n")
-    );
+    assert_eq!(err, format!("error: {path} contains no schedules\n"));
 
     directory.file("one", &writes(2));
     directory.file("two", &writes(3));

@@ -27,7 +27,9 @@ enum Bug {
     /// Two votes of one node count twice if they differ.
     CountsValues,
     ThirdNodePanics,
-    /// The adapter gives both twins the same value.
+    /// A node acknowledges each vote with its value.
+    Echoes,
+    /// The same, but the adapter gives both twins the same value.
     TwinsAgree,
 }
 
@@ -90,6 +92,9 @@ impl Node for Voter {
                 0
             };
             self.votes.insert((src, key), value);
+            if matches!(self.bug, Bug::Echoes | Bug::TwinsAgree) && src != self.id {
+                cx.send(src, Message("ack", self.id, value));
+            }
         } else if self.bug == Bug::TrustsDone && self.phase == "voted" {
             self.enter("done", cx);
         }
@@ -361,7 +366,7 @@ fn forgeries_must_be_accepted_and_depend_on_the_schedule() {
 
 #[test]
 fn twins_must_contradict_each_other() {
-    assert_eq!(search(&without_spec(Bug::None).faulty(&[N3])), Ok(()));
+    assert_eq!(search(&without_spec(Bug::Echoes).faulty(&[N3])), Ok(()));
 
     let error = search(&without_spec(Bug::TwinsAgree).faulty(&[N3])).unwrap_err();
     assert!(error.contains("does not check `fault/twin`"), "{error}");
@@ -472,10 +477,7 @@ fn declarations_without_an_effect_are_refused() {
             "n4 is faulty, but there are only 3 nodes",
         ),
         (honest(Bug::None).forge(forge), "no node is faulty"),
-        (
-            without_spec(Bug::None).urgent(&["Done"]),
-            "there is no spec",
-        ),
+        (voters(Bug::None).urgent(&["Done"]), "there is no spec"),
     ] {
         let error = search(&simulation).unwrap_err();
         assert!(error.contains(expected), "{error}");

@@ -142,7 +142,6 @@ fn with_crashes(quirk: Quirk, module: &str, constants: &str) -> Simulation<Peer>
         .spec(files)
         .max_choices(30)
         .disable(&[ChoiceKind::Duplicate, ChoiceKind::Drop])
-        .waive("handler/spec_messages", "Only some specs have messages.")
 }
 
 fn simulation(quirk: Quirk, module: &str, constants: &str) -> Simulation<Peer> {
@@ -271,7 +270,8 @@ fn an_undecided_schedule_is_kept_apart_from_stored_failures() {
         Quirk::OnlyFirstNodeCounts,
         include_str!("specs/Remote.tla"),
         "Node = {n1, n2, n3} Source = n1",
-    );
+    )
+    .waive("handler/spec_messages", "The spec has no messages.");
     let directory = tempfile::tempdir().expect("a temporary directory");
 
     // The second run neither replays the schedule of the first nor keeps it.
@@ -309,7 +309,9 @@ Bump(i) == count' = [count EXCEPT ![i] = @ + 1] /\ \E k \in 0..2 : secret' = (3 
 Wrap(i) == secret = 100000 /\ count' = [count EXCEPT ![i] = 1] /\ UNCHANGED secret
 Next == \E i \in Node : Bump(i) \/ Wrap(i)
 ====";
-    let simulation = simulation(Quirk::ForgetsAtThree, spec, THREE).disable(&[ChoiceKind::Deliver]);
+    let simulation = simulation(Quirk::ForgetsAtThree, spec, THREE)
+        .disable(&[ChoiceKind::Deliver])
+        .waive("handler/spec_messages", "The spec has no messages.");
 
     // With a budget of one run, only the shortened schedules can fail on a later one.
     let is_found_by_shortening = |seed| {
@@ -330,6 +332,7 @@ fn a_spec_that_reads_remote_state_is_not_blamed_on_the_code() {
             include_str!("specs/Remote.tla"),
             "Node = {n1, n2, n3} Source = n1",
         )
+        .waive("handler/spec_messages", "The spec has no messages.")
     };
 
     assert_unknown(
