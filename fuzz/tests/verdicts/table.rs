@@ -40,9 +40,11 @@ fn check(project: &Project, schedule: &str, verdict: Verdict) {
         );
     }
 
-    // A short job of a continuous fuzzing service only lists its gaps.
+    // A short job of a continuous fuzzing service only lists its gaps, unless a library's missed control has made it longer.
+    let is_server = project.binary == env!("CARGO_BIN_EXE_server");
+    let of_gap = if is_server { PASSED } else { UNKNOWN };
     let job = "seeds -seed=1 -runs=5 -max_total_time=600";
-    assert!(expect(job, [PASSED, FOUND, PASSED]).contains(&name));
+    assert!(expect(job, [PASSED, FOUND, of_gap]).contains(&name));
 
     project.start_campaign(schedule);
     expect(

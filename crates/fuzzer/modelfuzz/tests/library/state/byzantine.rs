@@ -92,7 +92,7 @@ impl Node for Voter {
                 0
             };
             self.votes.insert((src, key), value);
-            if matches!(self.bug, Bug::Echoes | Bug::TwinsAgree) && src != self.id {
+            if matches!(self.bug, Bug::Echoes | Bug::TwinsAgree) && self.id != N3 {
                 cx.send(src, Message("ack", self.id, value));
             }
         } else if self.bug == Bug::TrustsDone && self.phase == "voted" {
