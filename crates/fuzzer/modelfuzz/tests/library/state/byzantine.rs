@@ -92,7 +92,7 @@ impl Node for Voter {
                 0
             };
             self.votes.insert((src, key), value);
-            if matches!(self.bug, Bug::Echoes | Bug::TwinsAgree) && self.id != N3 {
+            if matches!(self.bug, Bug::Echoes | Bug::TwinsAgree) && ![src, N3].contains(&self.id) {
                 cx.send(src, Message("ack", self.id, value));
             }
         } else if self.bug == Bug::TrustsDone && self.phase == "voted" {
