@@ -467,3 +467,27 @@ fn the_warnings_of_jobs_are_shown_once() {
         assert_eq!(output.stderr.matches(warning).count(), 1, "{output:#?}");
     }
 }
+
+#[test]
+fn a_merged_link_works_in_another_checkout() {
+    let directory = Directory::new();
+    for name in ["here", "here/old", "here/shared"] {
+        directory.create(name);
+    }
+    directory.write("here/shared/a.txt", "timeout n1");
+    directory.write("here/old/b.txt", "timeout n2");
+    for (target, link) in [("../shared/a.txt", "a.txt"), ("b.txt", "c.txt")] {
+        std::os::unix::fs::symlink(target, directory.path().join("here/old").join(link)).unwrap();
+    }
+
+    directory.canary("merge here/new here/old", SUCCESS);
+    std::fs::remove_dir_all(directory.path().join("here/old")).unwrap();
+    std::fs::rename(
+        directory.path().join("here"),
+        directory.path().join("there"),
+    )
+    .unwrap();
+
+    assert_eq!(directory.text("there/new/a.txt"), "timeout n1");
+    assert_eq!(directory.text("there/new/c.txt"), "timeout n2");
+}

@@ -1,15 +1,19 @@
 //! Runs that find no failure but must not pass, and assertions in C libraries.
 
 use crate::runner::{
-    CRASH, DIFFERS, Directory, FAILURE, INDEPENDENT, INTERRUPTED, Output, SUCCESS, UNKNOWN,
+    CRASH, DIFFERS, Directory, FAILURE, INDEPENDENT, INTERRUPTED, Output, SUCCESS, UNKNOWN, USAGE,
 };
 use crate::shared_library::{CONFIG, SPEC, library};
 
 #[track_caller]
-fn run(directory: &Directory, arguments: &str, code: i32) -> Output {
-    let arguments =
-        format!("{arguments} --library=libsystem.so --no-model --oracles=none {INDEPENDENT}");
+fn command(directory: &Directory, arguments: &str, code: i32) -> Output {
+    let arguments = format!("{arguments} --library=libsystem.so --no-model --oracles=none");
     directory.run("shared_library", &arguments, code)
+}
+
+#[track_caller]
+fn run(directory: &Directory, arguments: &str, code: i32) -> Output {
+    command(directory, &format!("{arguments} {INDEPENDENT}"), code)
 }
 
 #[test]
@@ -117,7 +121,7 @@ fn c_libraries_support_assertions() {
         "pushes",
         "call n1 push key=key1 to=n1 force=TRUE\n".repeat(4),
     );
-    let output = run(&directory, "replay pushes", FAILURE);
+    let output = command(&directory, "replay pushes", FAILURE);
     output.prints("failure: assertion: the list is short\n  at choice 4 ");
 }
 
@@ -128,7 +132,7 @@ fn a_flaky_failure_in_a_directory_is_not_an_internal_error() {
     directory.write("found/bug.txt", "call n1 0");
     directory.write("once", "");
 
-    run(&directory, "minimize found", DIFFERS).reports("does not fail in the same way");
+    command(&directory, "minimize found", DIFFERS).reports("does not fail in the same way");
 }
 
 #[test]
@@ -137,4 +141,25 @@ fn a_run_names_the_checks_that_its_options_turn_off() {
     for check in ["conformance", "liveness"] {
         output.reports(&format!("modelfuzz: `{check}` was not checked"));
     }
+}
+
+#[test]
+fn a_node_that_dies_in_a_control_is_not_blamed() {
+    let directory = Directory::new();
+    for command in [
+        "-runs=10",
+        "-runs=40",
+        "run --runs=40",
+        "check-target --runs=10",
+    ] {
+        directory.canary(&format!("{command} --inject=wipe-panic"), SUCCESS);
+
+        for bug in ["wipe-abort", "wipe-exit"] {
+            let output = directory.canary(&format!("{command} --inject={bug}"), USAGE);
+            output.reports("waive `control/wipe`");
+        }
+    }
+
+    let output = directory.canary("-runs=40 -timeout=2 --inject=wipe-hang", USAGE);
+    output.reports("waive `control/wipe`");
 }

@@ -294,9 +294,10 @@ fn hook(info: &PanicHookInfo<'_>) {
 
         (Some(handlers), Owner::Modelfuzz) => (handlers.modelfuzz)(info),
         (Some(handlers), Owner::System) => {
-            // If nodes share a static, the failure needs a second opinion.
+            // If nodes share a static, the failure needs a second opinion. A control expects panics.
             if let Some(handler) = handlers.system
                 && !statics::sharing().matters()
+                && crate::controls::running().is_none()
             {
                 handler(info);
             }

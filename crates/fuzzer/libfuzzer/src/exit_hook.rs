@@ -14,7 +14,7 @@ use modelfuzz_engine::panics::current_execution;
 use modelfuzz_runner::fuzz::signals::write;
 use modelfuzz_runner::{Exit, debugger, is_descriptor, json, this_program};
 
-use crate::{signals, system_exit};
+use crate::{signals, system_exit, target_watchdog};
 
 /// Whether a command is running.
 static IS_RUNNING: AtomicBool = AtomicBool::new(false);
@@ -137,6 +137,7 @@ extern "C" fn report_exit() {
 /// Restarts `minimize`, or prints an error and terminates the process. Safe to call from a signal
 /// handler.
 pub(crate) fn fail(message: &str) -> ! {
+    target_watchdog::claim_control();
     restart();
 
     for text in ["error: ", message, HELP] {

@@ -47,8 +47,10 @@ pub(crate) struct Job {
     /// The failures so far, or `None` if the first failure ends the run.
     failures: Option<FailureSampler>,
     start: Instant,
-    /// The values of `--runs` and, for servers and under `-fork`, `--seconds`. libFuzzer checks them only between executions.
+    /// The values of `--runs` and `--seconds`. libFuzzer checks them only between executions.
     limits: (Option<u64>, Option<Duration>),
+    /// Whether the time limit may end an execution, once the run has failed anyway.
+    may_interrupt: bool,
     next_progress: Duration,
     next_evidence: Duration,
     next_work: u64,
@@ -62,9 +64,7 @@ impl Job {
         log: Option<Log>,
         seeds: Seeds,
     ) -> Result<Job, CommandError> {
-        let seconds =
-            (line.seconds()).filter(|_| runtime == Runtime::Processes || line.is_fork_child());
-        let time = seconds.map(|seconds| Duration::from_secs(seconds.into()));
+        let time = (line.seconds()).map(|seconds| Duration::from_secs(seconds.into()));
 
         Ok(Job {
             overview: (!has_parent()).then(|| Overview::new(line)),
@@ -72,6 +72,7 @@ impl Job {
             failures: (line.keep_going).then(|| FailureSampler::new(line.artifacts.clone())),
             start: Instant::now(),
             limits: (line.number("runs"), time),
+            may_interrupt: runtime == Runtime::Processes || line.is_fork_child(),
             next_progress: Duration::ZERO,
             next_evidence: EVIDENCE_INTERVAL,
             next_work: 0,
@@ -236,7 +237,7 @@ impl Job {
         }
 
         // Until now, cutting an execution short could have turned a failing run into a pass.
-        if let (_, Some(limit)) = self.limits {
+        if let Some(limit) = self.limits.1.filter(|_| self.may_interrupt) {
             let start = self.start;
             let is_late = move || start.elapsed() > limit + GRACE_PERIOD;
             session.runner.interrupt_when(Some(Box::new(is_late)));

@@ -358,7 +358,7 @@ fn start(
     let has_verdict =
         matches!(line.scope, Some(Scope::Sample | Scope::Search)) || line.is_fork_child();
     if has_verdict {
-        session.require_verdict()?;
+        session.require_verdict(&[])?;
     }
 
     // A campaign judges even the shortest job.

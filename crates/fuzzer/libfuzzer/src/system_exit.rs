@@ -8,7 +8,7 @@ use std::sync::OnceLock;
 
 use modelfuzz_engine::panics::current_execution;
 
-use crate::signals;
+use crate::{signals, target_watchdog};
 
 static PROCESS: OnceLock<u32> = OnceLock::new();
 
@@ -16,7 +16,7 @@ static PROCESS: OnceLock<u32> = OnceLock::new();
 pub(crate) fn install() {
     PROCESS.get_or_init(|| {
         #[cfg(target_env = "gnu")]
-        skip_handlers_after_fork();
+        intercept_exit();
         std::process::id()
     });
 }
@@ -26,7 +26,7 @@ fn is_original_process() -> bool {
 }
 
 #[cfg(target_env = "gnu")]
-fn skip_handlers_after_fork() {
+fn intercept_exit() {
     use std::ffi::c_void;
     use std::ptr::null_mut;
 
@@ -34,20 +34,24 @@ fn skip_handlers_after_fork() {
         fn on_exit(handler: extern "C" fn(c_int, *mut c_void), argument: *mut c_void) -> c_int;
     }
 
-    extern "C" fn exit_if_forked(code: c_int, _: *mut c_void) {
+    extern "C" fn skip_other_handlers(code: c_int, _: *mut c_void) {
         if !is_original_process() {
             // SAFETY: a null pointer stands for all streams.
             unsafe { libc::fflush(null_mut()) };
             signals::exit(code);
         }
+        target_watchdog::claim_control();
     }
 
     // SAFETY: the handler exists as long as the process, and ignores its argument.
-    unsafe { on_exit(exit_if_forked, null_mut()) };
+    unsafe { on_exit(skip_other_handlers, null_mut()) };
 }
 
 /// Replaces libc's `_exit` and `_Exit`.
 pub fn exit_immediately(code: c_int) -> ! {
+    if is_original_process() {
+        target_watchdog::claim_control();
+    }
     if code == 0 && current_execution() != 0 && is_original_process() {
         // SAFETY: the function has no preconditions.
         unsafe { libc::exit(code) };

@@ -1,11 +1,12 @@
-//! Runs a target's [`Watchdog`], which turns a hang or crash in the target's own code into a setup
-//! error.
+//! Turns a hang or a crash into a setup error if the system is not to blame: in the code that a target's [`Watchdog`]
+//! watches, or during a negative control.
 
 use std::fmt::{self, Write};
 use std::sync::OnceLock;
 use std::{io, thread};
 
-use modelfuzz_core::Watchdog;
+use modelfuzz_core::{Watchdog, environment};
+use modelfuzz_engine::controls;
 use modelfuzz_runner::Exit;
 use modelfuzz_runner::child::send_error;
 use modelfuzz_runner::fuzz::signals::write;
@@ -23,8 +24,20 @@ pub(crate) fn install(watchdog: Watchdog) -> io::Result<()> {
     Ok(())
 }
 
-/// Exits if a crash happened in the watched code, and returns otherwise.
+/// Exits if a negative control is running. The process could not go on, and no schedule would repeat what has happened.
+pub(crate) fn claim_control() {
+    if let Some(control) = controls::running() {
+        let (_real_environment, name) = (environment::enter(None), control.family());
+        stop(format_args!(
+            "the system hangs or ends its process in the negative control `{name}`, in which {control}\n\
+             help: if it is meant to, waive `{name}`: see docs/guides/verdicts.md\n"
+        ));
+    }
+}
+
+/// Exits if a crash happened in the watched code or during a negative control, and returns otherwise.
 pub(crate) fn claim_crash() {
+    claim_control();
     if let Some(watchdog) = WATCHDOG.get() {
         (watchdog.claim_crash)(stop);
     }

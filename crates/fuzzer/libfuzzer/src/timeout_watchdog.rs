@@ -8,12 +8,14 @@
 use std::mem::MaybeUninit;
 use std::ptr;
 use std::sync::OnceLock;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use modelfuzz_core::environment;
+use modelfuzz_engine::controls;
+use modelfuzz_engine::panics::current_execution;
 use modelfuzz_runner::fuzz::signals::{check, current_action, write};
 
-use crate::signals;
+use crate::{signals, target_watchdog};
 
 /// The number of seconds that libFuzzer's handler may take.
 const TIMEOUT_SECONDS: libc::time_t = 10;
@@ -33,6 +35,9 @@ static WATCHDOG: OnceLock<Option<Watchdog>> = OnceLock::new();
 
 /// Whether a thread is in libFuzzer's handler.
 static IS_REPORTING: AtomicBool = AtomicBool::new(false);
+
+/// The execution of a negative control that the periodic signal has last interrupted.
+static LAST_EXECUTION: AtomicU64 = AtomicU64::new(0);
 
 type Handler = extern "C" fn(libc::c_int, *mut libc::siginfo_t, *mut libc::c_void);
 
@@ -103,6 +108,15 @@ extern "C" fn handle_timeout(
     let Some(Some(watchdog)) = WATCHDOG.get() else {
         return;
     };
+
+    // libFuzzer would ignore a hang in a control, or blame its last input.
+    if controls::running().is_some() {
+        let execution = current_execution();
+        if execution != 0 && LAST_EXECUTION.swap(execution, Ordering::Relaxed) == execution {
+            target_watchdog::claim_control();
+        }
+        return;
+    }
 
     // Another thread may receive a second signal. It has nothing to report, and must not stop the
     // timer.

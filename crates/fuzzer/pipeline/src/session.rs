@@ -75,14 +75,16 @@ impl<'t> Session<'t> {
         })
     }
 
-    /// Prepares a search that can end with a pass. It runs the negative controls, and stops at a mistake in the setup.
+    /// Prepares a search that can end with a pass. It runs the negative controls, apart from those that an earlier
+    /// process has `noticed` by dying, and stops at a mistake in the setup.
     ///
     /// # Errors
     ///
     /// Fails if such a mistake is known already.
-    pub fn require_verdict(&mut self) -> Result<(), SetUpError> {
+    pub fn require_verdict(&mut self, noticed: &[String]) -> Result<(), SetUpError> {
         self.needs_verdict = true;
-        self.search.add_controls(&mut self.runner, &mut self.totals);
+        self.search
+            .add_controls(&mut self.runner, &mut self.totals, noticed);
         self.check_setup()
     }
 
@@ -209,9 +211,12 @@ impl<'t> Session<'t> {
             failure
         };
 
+        let is_control = matches!(&input, Input::Planned(plan) if plan.is_control());
         let last_words = |failure| {
-            let found = Found::new(&self.template, locate(failure), schedule.take());
-            shared.borrow_mut().found(&found);
+            if !is_control {
+                let found = Found::new(&self.template, locate(failure), schedule.take());
+                shared.borrow_mut().found(&found);
+            }
         };
         let failure = panics::with_last_words(&last_words, || {
             let (runner, totals) = (&mut self.runner, &mut self.totals);

@@ -266,6 +266,28 @@ pub(crate) fn write_schedule(path: &Path, schedule: &Schedule) -> Result<(), Com
     write_new(path, &schedule.to_bytes())
 }
 
+/// Copies a link, unless there is a file at `copy`. A relative link to the `real` file stays relative, so that it works in
+/// another checkout.
+#[cfg(unix)]
+fn copy_link(link: &Path, real: Option<PathBuf>, copy: &Path) -> Result<bool, CommandError> {
+    if copy.symlink_metadata().is_ok() {
+        return Ok(false);
+    }
+
+    let mut target = fs::read_link(link)?;
+    if let Some(real) = real.filter(|_| target.is_relative()) {
+        let directory = fs::canonicalize(files::directory(copy))?;
+        let mut ancestors = directory.ancestors().enumerate();
+        let (levels, rest) = ancestors
+            .find_map(|(levels, it)| Some((levels, real.strip_prefix(it).ok()?)))
+            .expect("both paths start at the root");
+        target = PathBuf::from_iter(std::iter::repeat_n("..", levels)).join(rest);
+    }
+
+    std::os::unix::fs::symlink(target, copy).map_err(|it| not_created(copy, &it))?;
+    Ok(true)
+}
+
 /// Copies a file from one corpus to the same place in another, which may have a different file there. Returns whether the
 /// copy is new.
 pub(crate) fn copy_into_corpus(
@@ -276,15 +298,14 @@ pub(crate) fn copy_into_corpus(
     let mut copy = into.join(file.strip_prefix(from).expect("the corpus has the file"));
     files::create_directory(files::directory(&copy))?;
 
-    // The corpus may be untrusted, so a link must not get a private file published.
+    // The corpus may be untrusted, so a link must not get a private file published. A link within it may lose its target.
     #[cfg(unix)]
     if file.is_symlink() {
-        let is_free = copy.symlink_metadata().is_err();
-        let target = fs::canonicalize(file).or_else(|_| fs::read_link(file))?;
-        if is_free {
-            std::os::unix::fs::symlink(target, &copy).map_err(|it| not_created(&copy, &it))?;
+        let real = fs::canonicalize(file);
+        let corpus = fs::canonicalize(from)?;
+        if !(real.as_ref()).is_ok_and(|it| it.starts_with(corpus) && it.is_file()) {
+            return copy_link(file, real.ok(), &copy);
         }
-        return Ok(is_free);
     }
     if !file.is_file() {
         return Ok(false);

@@ -305,7 +305,7 @@ impl<'a> Test<'a> {
 
         let _guard = exit_guard::ExitGuard::new();
         let target = ScopedTarget::new(self.target);
-        search::run(&target, &self.parameters, Duration::ZERO, &mut ())
+        search::run(&target, &self.parameters, Duration::ZERO, &[], &mut ())
     }
 
     fn with_environment(mut self) -> Result<Self, TestError> {

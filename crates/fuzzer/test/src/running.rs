@@ -29,6 +29,8 @@ pub enum Stage {
     Stored(String),
     /// It runs schedules. The text says where they come from.
     Searching(String),
+    /// It runs the negative control with this name.
+    Controlling(String),
     Minimizing(Unminimized),
 }
 
@@ -60,6 +62,8 @@ pub struct RunningTest {
     label: String,
     /// Where the current schedules come from.
     origin: RefCell<String>,
+    /// Whether the last plan was a negative control.
+    was_control: bool,
     activity: Arc<Mutex<String>>,
     _ticker: Ticker,
 }
@@ -94,6 +98,7 @@ impl RunningTest {
             start: Instant::now() - elapsed,
             expected: parameters.expected.clone(),
             origin: RefCell::default(),
+            was_control: false,
             failures,
             reports,
             original: None,
@@ -132,7 +137,14 @@ fn print(text: String) {
 }
 
 impl Reporter for RunningTest {
-    fn starting(&mut self, _: &Plan, run: u64) {
+    fn starting(&mut self, plan: &Plan, run: u64) {
+        if let Some(control) = plan.control() {
+            self.enter(Stage::Controlling(control.family().to_owned()));
+        } else if self.was_control {
+            self.enter(Stage::Searching(self.origin.take()));
+        }
+        self.was_control = plan.is_control();
+
         self.show(match self.limit {
             Limit::Runs(runs) => format!("searching, run {} of {runs}", runs.min(run + 1)),
             Limit::Time(time) => format!("searching until {} s, run {}", time.as_secs(), run + 1),

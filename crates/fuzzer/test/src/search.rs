@@ -9,11 +9,13 @@ use crate::limit::Limit;
 use crate::running::{RunningTest, Stage};
 use crate::{Parameters, Summary, TestError, corpus, failure, stored};
 
-/// Runs a test in this process. It has already taken the time `elapsed`.
+/// Runs a test in this process. It has already taken the time `elapsed`, and its nodes have `noticed` some negative controls
+/// by ending an earlier process.
 pub fn run(
     target: &dyn Target,
     parameters: &Parameters,
     elapsed: Duration,
+    noticed: &[String],
     helpers: &mut dyn Helpers,
 ) -> Result<Summary, TestError> {
     let test = &mut RunningTest::start(target.name(), parameters, elapsed);
@@ -38,7 +40,7 @@ pub fn run(
     let preparation = test.start.elapsed();
 
     if parameters.expected.is_none() {
-        session.require_verdict()?;
+        session.require_verdict(noticed)?;
     }
     session.checks_determinism = true;
     session.search.add_missing_faults(&mut session.runner);

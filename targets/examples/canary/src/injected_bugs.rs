@@ -57,6 +57,13 @@ pub const NAMES: &[(&str, &str)] = &[
         "print",
         "the system prints to both standard streams, which is harmless",
     ),
+    (
+        "wipe-panic",
+        "a node panics if its disk is wiped, which is harmless",
+    ),
+    ("wipe-abort", "a node aborts if its disk is wiped"),
+    ("wipe-exit", "a node exits if its disk is wiped"),
+    ("wipe-hang", "a node hangs if its disk is wiped"),
     ("mute", "the system reports no events except faults"),
     ("nondeterminism", "every second execution is different"),
     (
@@ -76,6 +83,8 @@ pub enum Bug {
     Fatal(fn()),
     /// The system has the bugs `Forbidden` and `Fatal`.
     Both(fn()),
+    /// A node calls this function if it restarts with an empty disk, which only a negative control can cause.
+    Wiped(fn()),
     /// The registers never change, so the spec has nothing to check.
     Mute,
     /// The same schedule produces different executions.
@@ -99,6 +108,10 @@ impl Bug {
             "hidden-exit" => Bug::Both(exit),
             "hidden-hang" => Bug::Both(hang),
             "hidden-leak" => Bug::Both(leak),
+            "wipe-panic" => Bug::Wiped(panic),
+            "wipe-abort" => Bug::Wiped(|| std::process::abort()),
+            "wipe-exit" => Bug::Wiped(exit),
+            "wipe-hang" => Bug::Wiped(hang),
             "caught-panic" => Bug::Fatal(|| drop(std::panic::catch_unwind(panic))),
             "thread-panic" => Bug::Fatal(|| in_thread(panic)),
             "thread-segfault" => Bug::Fatal(|| in_thread(segfault)),

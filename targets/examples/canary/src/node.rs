@@ -3,7 +3,7 @@
 use std::cell::RefCell;
 use std::rc::Rc;
 
-use modelfuzz::{Context, Event, Node, NodeId, Unsynced};
+use modelfuzz::{Context, Event, Node, NodeId, Persistent, Unsynced};
 
 use crate::NODES;
 use crate::injected_bugs::Bug;
@@ -70,6 +70,14 @@ impl Register {
         all.value[id.index()] = 0;
         all.up[id.index()] = true;
 
+        if let Some(Bug::Wiped(bug)) = all.bug {
+            if cx.is_restarting() && cx.disk().contents().is_none() {
+                bug();
+            }
+            cx.disk().write(());
+            cx.disk().sync();
+        }
+
         if cx.is_restarting() {
             cx.emit(Event::new("Restart").with("i", id));
         } else if id == NodeId(0) {
@@ -81,6 +89,10 @@ impl Register {
         }
         Register(Rc::clone(shared))
     }
+}
+
+impl Persistent for Register {
+    type Durable = Option<()>;
 }
 
 impl Node for Register {

@@ -58,7 +58,15 @@ pub trait Controllable {
 impl Control {
     /// Returns the name of the obligation that holds once the control is noticed.
     pub fn name(self, operations: &Operations) -> String {
-        String::from(match self {
+        match self {
+            Control::WrongResult(at, _) => format!("api/{}/result", operations[at].name),
+            _ => self.family().to_owned(),
+        }
+    }
+
+    /// Returns the start of that name, which is all of it unless the control is about an operation.
+    pub fn family(self) -> &'static str {
+        match self {
             Control::Wipe => "control/wipe",
             Control::LateSync => "control/late-sync",
             Control::Freeze(_) => "control/freeze",
@@ -67,9 +75,9 @@ impl Control {
             Control::NoDeliveries => "activity",
             Control::NoForgeries => "fault/forge",
             Control::NoEquivocation => "fault/twin",
-            Control::WrongResult(at, _) => return format!("api/{}/result", operations[at].name),
+            Control::WrongResult(..) => "api",
             Control::WithheldStep => "control/urgent",
-        })
+        }
     }
 
     /// Returns whether only a control can meet the obligation with this name.

@@ -163,8 +163,8 @@ pub struct Execution {
     /// The events so far, while a prefix runs.
     recorded: Option<Trace>,
     pub(crate) short_phase: Option<ShortPhase>,
-    /// Whether a livelock has been too long to confirm. Each further one would take as long.
-    has_undecided_livelock: bool,
+    /// Whether a livelock stays undecided, instead of being confirmed without the cut.
+    pub(crate) leaves_livelocks_open: bool,
     /// The negative control that changes the events.
     pub(crate) tampering: Option<Tampering>,
     /// Interrupts the stable phase when it returns true.
@@ -259,7 +259,7 @@ impl Execution {
             counted_evaluations: 0,
             recorded: None,
             short_phase: None,
-            has_undecided_livelock: false,
+            leaves_livelocks_open: false,
             tampering: None,
             must_stop: None,
             steps: 0,

@@ -212,9 +212,15 @@ impl Search {
         self.add_stage(MissingFaults::new(runner.usual_execution()), Payer::Nobody);
     }
 
-    /// Makes the verdict depend on the system's negative controls, if it has any, and adds their stage.
-    pub fn add_controls(&mut self, runner: &mut Runner<'_>, totals: &mut Totals) {
-        if let Some(controls) = Controls::new(runner.execution_mut(), totals) {
+    /// Makes the verdict depend on the system's negative controls, if it has any, and adds their stage. Those named
+    /// in `noticed` need not run.
+    pub fn add_controls(
+        &mut self,
+        runner: &mut Runner<'_>,
+        totals: &mut Totals,
+        noticed: &[String],
+    ) {
+        if let Some(controls) = Controls::new(runner.execution_mut(), totals, noticed) {
             self.add_stage(controls, Payer::Nobody);
         }
     }

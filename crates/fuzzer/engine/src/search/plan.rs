@@ -2,6 +2,7 @@
 
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::{Choice, Rng, Schedule};
+use modelfuzz_core::system::Control;
 
 use super::stable_share::Due;
 use crate::controls::Trial;
@@ -87,7 +88,15 @@ impl Plan {
 
     /// Returns whether the plan is a negative control. Its schedule is no input, since it fails only with the defect.
     pub fn is_control(&self) -> bool {
-        matches!(self.mode, Mode::Control(_))
+        self.control().is_some()
+    }
+
+    /// Returns the negative control, if the plan is one.
+    pub fn control(&self) -> Option<Control> {
+        match self.mode {
+            Mode::Control(trial) => Some(trial.control),
+            _ => None,
+        }
     }
 
     /// Returns whether a scheduler makes the choices, without any from an earlier schedule.

@@ -17,6 +17,7 @@ use crate::features::{CoverageSource, Extractor};
 use crate::runner::Runner;
 use crate::scheduler::{Effect, Factory};
 use crate::totals::Totals;
+use crate::verdict::obligations::LIVELOCK;
 
 /// What a search runs.
 #[derive(Debug)]
@@ -140,6 +141,11 @@ impl Search {
         let cluster = self.cluster_of(runner);
         totals.has_other_size = runner.has_other_size(&plan.schedule.0);
 
+        // Once a livelock has been too long to confirm, the verdict is unknown, and each further one would take as long.
+        let livelocks = totals.ledger().tallies.get(LIVELOCK);
+        runner.execution_mut().leaves_livelocks_open =
+            livelocks.is_some_and(|it| it.waiver.is_none());
+
         let before = runner.work();
         let mut watchers = Watchers {
             totals,
@@ -148,7 +154,9 @@ impl Search {
         };
         let failure = runner.run_with(configuration, |execution| {
             self.execute(execution, cluster, plan, &mut watchers)
-        })?;
+        });
+        runner.execution_mut().leaves_livelocks_open = false;
+        let failure = failure?;
 
         let ending = failure.as_ref().or(runner.undecided());
         self.receipt = Receipt {

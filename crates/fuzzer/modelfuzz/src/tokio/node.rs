@@ -324,12 +324,15 @@ impl AsyncNode {
         }
     }
 
-    /// The kernel still opens and refuses connections, and the tasks run as after any input.
+    /// The kernel still takes each packet, so that its own replies make no difference. The tasks run as after any input.
     fn ignore(&mut self, from: NodeId, message: Message, cx: &mut Context<'_, Self>) {
-        match &message {
-            Message::Packet(Packet::Tcp(it)) if !it.has_data() => self.receive(from, message, cx),
-            _ => self.step(cx),
+        if let Message::Packet(packet) = message {
+            let mut sockets = self.sockets_at(cx.now());
+            sockets.withholds_data = true;
+            sockets.receive(from, packet);
+            sockets.withholds_data = false;
         }
+        self.step(cx);
     }
 
     fn lost(&mut self, message: &Message, cx: &mut Context<'_, Self>) {

@@ -91,7 +91,7 @@ fn with_slip(slip: Slip) -> Simulation<Replica> {
 }
 
 /// Returns the number of executions, or the first line of the verdict "unknown".
-fn verdict(simulation: &Simulation<Replica>, runs: u64) -> Result<u64, String> {
+fn verdict<N>(simulation: &Simulation<N>, runs: u64) -> Result<u64, String> {
     let directory = tempfile::tempdir().expect("there is space");
     let test = modelfuzz::test(simulation).failures(directory.path());
     match test.runs(runs).try_run() {
@@ -144,5 +144,37 @@ fn the_api_spec_must_reject_a_wrong_result() {
             verdict(&with_read(vacuous), 60),
             unchecked("api/read/result")
         );
+    }
+}
+
+#[test]
+#[expect(clippy::disallowed_methods, reason = "the node exits")]
+fn a_node_may_refuse_to_start_without_its_data() {
+    struct Strict;
+    impl Persistent for Strict {
+        type Durable = Option<u64>;
+    }
+    impl Node for Strict {
+        type Message = ();
+        fn receive(&mut self, _: NodeId, (): (), _: &mut Context<'_, Self>) {}
+    }
+
+    let refusals: [fn(); 3] = [
+        || panic!("no data"),
+        || std::process::abort(),
+        || std::process::exit(1),
+    ];
+    for refuse in refusals {
+        let start = move |cx: &mut Context<'_, Strict>| {
+            if cx.is_restarting() && cx.disk().contents().is_none() {
+                refuse();
+            }
+            cx.disk().write(1);
+            cx.disk().sync();
+            Strict
+        };
+
+        let simulation = Simulation::new("strict", start).nodes(1).max_choices(20);
+        assert_eq!(verdict(&simulation, 40), Ok(40));
     }
 }

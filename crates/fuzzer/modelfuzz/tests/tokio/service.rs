@@ -100,6 +100,42 @@ fn requests_must_cross_the_network() {
 }
 
 #[test]
+fn the_replies_of_the_kernel_are_no_activity() {
+    let closed_port = async |_| {
+        let socket = UdpSocket::bind("0.0.0.0:7000").await?;
+        socket.connect("n1:7001").await?;
+        let _ = socket.send(b"ping").await;
+        tokio::spawn(async move { while socket.recv(&mut [0]).await.is_err() {} });
+        Ok(())
+    };
+    let never_reads = async |_| {
+        let listener = TcpListener::bind("0.0.0.0:7000").await?;
+        tokio::spawn(async move {
+            let mut streams = Vec::new();
+            while let Ok((stream, _)) = listener.accept().await {
+                streams.push(stream);
+            }
+        });
+        tokio::spawn(async {
+            let mut stream = TcpStream::connect("n1:7000").await?;
+            stream.write_u8(0).await?;
+            stream.read_u8().await
+        });
+        Ok(())
+    };
+
+    for simulation in [
+        Simulation::tokio("udp", closed_port),
+        Simulation::tokio("tcp", never_reads),
+    ] {
+        let error = search(&simulation.max_choices(30), 50)
+            .unwrap_err()
+            .to_string();
+        assert!(error.contains("does not check `activity`"), "{error}");
+    }
+}
+
+#[test]
 fn a_crash_with_real_files_is_a_setup_error() {
     let error = setup_error(&register());
     assert!(error.starts_with("n1 modifies `/"), "{error}");

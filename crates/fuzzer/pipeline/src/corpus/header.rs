@@ -87,6 +87,11 @@ fn set(target: &dyn Target, options: &mut Options, name: &str, value: &str) -> b
         return all.map(|all| options.oracles = all).is_ok();
     }
 
+    if name == "invariant" {
+        options.invariant = Some(value.to_owned());
+        return true;
+    }
+
     let declared = target.description().options;
     let Some(option) = declared.iter().find(|it| it.name == name) else {
         return false;

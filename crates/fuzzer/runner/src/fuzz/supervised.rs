@@ -46,9 +46,11 @@ pub fn run(
 
     let seeds = Seeds::read(target, line)?;
     let line = &*line;
-    let mut seeds = Some(seeds)
-        .filter(|_| line.answers_for_seeds())
-        .unwrap_or_default();
+    let mut seeds = if line.answers_for_seeds() {
+        seeds
+    } else {
+        Seeds::default()
+    };
     if foreign_seeds::find_failure(target, line, &mut seeds)? {
         return finish(line.failure_code() as u8);
     }

@@ -19,7 +19,7 @@ use crate::running::{RunningTest, Unminimized};
 use crate::{TestError, failure};
 
 /// The error for a schedule that does not kill a job again.
-pub const WAS_KILLED: &str = "a job was killed";
+pub const NOT_REPEATED: &str = "a job was killed";
 
 /// Starting an executor costs the minimiser's usual work divided by this.
 const STARTS_IN_LIMIT: u64 = 2000;
@@ -37,8 +37,8 @@ const OUTPUT_LINES: usize = 10;
 #[derive(Clone, Serialize, Deserialize)]
 pub struct Wreck {
     failure: Unminimized,
-    /// Whether another process may have ended it, rather than the failure.
-    pub was_killed: bool,
+    /// Whether another process or a negative control may have ended it, rather than the failure.
+    pub is_doubtful: bool,
 }
 
 impl Wreck {
@@ -51,7 +51,7 @@ impl Wreck {
                 signature: failure.signature.to_string(),
                 reason: failure.reason,
             },
-            was_killed: ending::was_killed(ending.status),
+            is_doubtful: ending::was_killed(ending.status),
         }
     }
 
@@ -59,7 +59,7 @@ impl Wreck {
     pub fn of_minimizer(failure: Unminimized) -> Wreck {
         Wreck {
             failure,
-            was_killed: false,
+            is_doubtful: false,
         }
     }
 
@@ -132,10 +132,10 @@ pub fn recover(
         launcher,
         idle: None,
     };
-    if wreck.was_killed {
+    if wreck.is_doubtful {
         let (failed, _) = executors.run(&schedule, true).map_err(TestError::setup)?;
         if failed.is_none_or(|it| it.signature != signature) {
-            return Err(TestError::setup(WAS_KILLED));
+            return Err(TestError::setup(NOT_REPEATED));
         }
     }
 

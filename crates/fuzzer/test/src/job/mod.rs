@@ -66,8 +66,8 @@ struct Order {
 
 #[derive(Clone, Serialize, Deserialize)]
 enum Role {
-    /// Run the test, which has already taken this long.
-    Lead(Duration),
+    /// Run the test, which has already taken this long, without these negative controls.
+    Lead(Duration, Vec<String>),
     /// Minimise and report the failure that has ended an earlier leader.
     Recover(Duration, fatal::Wreck),
     /// Run errands.

@@ -99,9 +99,9 @@ fn work(target: &dyn Target, assignment: Assignment, is_fork: bool) {
     let result = isolated
         .map_err(TestError::from)
         .and_then(|()| match order.role {
-            Role::Lead(elapsed) => {
+            Role::Lead(elapsed, noticed) => {
                 let helpers = &mut helpers::Pool::new(launcher, elapsed);
-                search::run(target, parameters, elapsed, helpers).map(Some)
+                search::run(target, parameters, elapsed, &noticed, helpers).map(Some)
             }
             Role::Recover(elapsed, wreck) => Err(fatal::recover(target, launcher, elapsed, wreck)?),
             Role::Help => helpers::help(target, parameters, &mut link).map(|()| None),

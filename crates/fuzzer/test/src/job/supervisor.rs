@@ -41,11 +41,20 @@ pub fn supervise(launcher: &mut Launcher<'_>) -> Verdict {
     let (start, name) = (Instant::now(), launcher.target.name());
     let (mut wreck, mut problem) = (None::<Wreck>, String::new());
 
-    for attempt in 0..MAX_ATTEMPTS {
+    // The control during which the last leader has died, and those that are known to end a process.
+    let (mut suspect, mut noticed) = (None, Vec::new());
+
+    for attempt in 0.. {
+        if attempt >= MAX_ATTEMPTS + 2 * noticed.len() {
+            break;
+        }
+
         let (role, polls) = (
-            wreck.clone().map_or(Role::Lead(start.elapsed()), |it| {
-                Role::Recover(start.elapsed(), it)
-            }),
+            wreck
+                .clone()
+                .map_or(Role::Lead(start.elapsed(), noticed.clone()), |it| {
+                    Role::Recover(start.elapsed(), it)
+                }),
             launcher
                 .test
                 .as_ref()
@@ -53,8 +62,9 @@ pub fn supervise(launcher: &mut Launcher<'_>) -> Verdict {
         );
 
         let (stage, ending) = match watch(launcher, role, polls) {
-            Fate::Finished(Err(TestError::Setup(text))) if text == fatal::WAS_KILLED => {
+            Fate::Finished(Err(TestError::Setup(text))) if text == fatal::NOT_REPEATED => {
                 (wreck, problem) = (None, text);
+                noticed.extend(suspect.take());
                 continue;
             }
             Fate::Finished(verdict) => return verdict,
@@ -83,6 +93,12 @@ pub fn supervise(launcher: &mut Launcher<'_>) -> Verdict {
             Stage::Searching(origin) if ending.is_in_system => {
                 wreck = Some(Wreck::new(origin, &ending))
             }
+            Stage::Controlling(control) if ending.is_in_system => {
+                // The schedule may end a process even without the control.
+                let mut unconfirmed = Wreck::new("in a negative control".to_owned(), &ending);
+                unconfirmed.is_doubtful = true;
+                (wreck, suspect) = (Some(unconfirmed), (!was_killed).then_some(control));
+            }
             _ if was_killed || wreck.is_some() => {}
             Stage::Stored(path) => {
                 let start = format!("a stored schedule for {name} fails");
@@ -92,7 +108,7 @@ pub fn supervise(launcher: &mut Launcher<'_>) -> Verdict {
                     &format!("schedule: {path}"),
                 ));
             }
-            Stage::Starting | Stage::Searching(_) => {
+            Stage::Starting | Stage::Searching(_) | Stage::Controlling(_) => {
                 let start = format!("modelfuzz found a failure in {name} while its nodes started");
                 return Err(fatal::unminimized(&start, &ending, ""));
             }
@@ -100,7 +116,7 @@ pub fn supervise(launcher: &mut Launcher<'_>) -> Verdict {
     }
 
     Err(match wreck {
-        Some(wreck) if !wreck.was_killed => wreck.unrecovered(name, &problem),
+        Some(wreck) if !wreck.is_doubtful => wreck.unrecovered(name, &problem),
         _ => TestError::Setup(format!(
             "{problem}\nhelp: check that the machine has enough memory, and that no other program stops the test's processes"
         )),

@@ -20,7 +20,7 @@ use crate::observer::Observer;
 use crate::verdict::obligations::LIVELOCK;
 
 /// The [work](crate::runner::Runner::work) that the repetition of a wait may take.
-const MAX_UNCUT_WORK: u64 = 2_000_000;
+const MAX_UNCUT_WORK: u64 = 1_000_000;
 
 /// The result of a wait whose repetition has taken more.
 const UNCONFIRMED: Checked = Checked::Skipped(Text::Borrowed("a livelock could not be confirmed"));
@@ -68,8 +68,7 @@ impl StablePhase<'_> {
             return Ok(round >= self.limit);
         };
 
-        self.execution.has_undecided_livelock |= work - start > MAX_UNCUT_WORK;
-        if self.execution.has_undecided_livelock {
+        if work - start > MAX_UNCUT_WORK || self.execution.leaves_livelocks_open {
             let messages = Vec::from_iter(self.exchange.shown()).join(", ");
             let reason =
                 format!("these messages repeat for too long to see whether they stop: {messages}");

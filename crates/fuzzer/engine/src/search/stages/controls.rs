@@ -40,8 +40,13 @@ struct Supply {
 
 impl Controls {
     /// Adds an obligation for each control that is known to apply. Returns `None` if the system has no controls.
-    pub fn new(execution: &mut Execution, totals: &mut Totals) -> Option<Controls> {
-        let groups = list(execution);
+    pub fn new(
+        execution: &mut Execution,
+        totals: &mut Totals,
+        noticed: &[String],
+    ) -> Option<Controls> {
+        let mut groups = list(execution);
+        groups.retain(|it| !noticed.contains(&it.obligation.name));
         for group in groups.iter().filter(|it| !it.is_conditional()) {
             totals.declare(group.obligation.clone());
         }

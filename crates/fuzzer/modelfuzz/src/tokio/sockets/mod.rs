@@ -150,6 +150,8 @@ pub(super) struct Sockets {
     now: Duration,
     /// Whether a timer or a loss has given a socket an error since the tasks last ran.
     pub has_new_error: bool,
+    /// Whether a negative control hides the data of the arriving packet from the node.
+    pub withholds_data: bool,
     by_id: BTreeMap<SocketId, Socket>,
     descriptors: BTreeMap<c_int, SocketId>,
     last_id: SocketId,
@@ -178,6 +180,7 @@ impl Sockets {
             unreachable: Vec::new(),
             now: Duration::ZERO,
             has_new_error: false,
+            withholds_data: false,
             by_id: BTreeMap::new(),
             descriptors: BTreeMap::new(),
             last_id: 0,

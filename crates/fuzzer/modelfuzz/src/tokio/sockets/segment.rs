@@ -71,10 +71,6 @@ impl Content {
 }
 
 impl Segment {
-    pub fn has_data(&self) -> bool {
-        matches!(self.content, Content::Data { .. })
-    }
-
     /// Returns whether a machine answers with a reset if no process owns the connection.
     pub(super) fn provokes_reset(&self) -> bool {
         match self.content {

@@ -24,6 +24,7 @@ pub(super) struct Stream {
     /// The segments that arrived out of order.
     early: BTreeMap<u64, Content>,
     inbox: VecDeque<u8>,
+    has_withheld_data: bool,
     pub is_read_closed: bool,
     pub is_write_closed: bool,
     /// Whether a write has found the buffers full, and no window update has arrived since.
@@ -46,6 +47,7 @@ impl Stream {
             received: u64::from(!is_client),
             early: BTreeMap::new(),
             inbox: VecDeque::new(),
+            has_withheld_data: false,
             is_read_closed: false,
             is_write_closed: false,
             is_blocked: false,
@@ -71,7 +73,13 @@ impl Stream {
     }
 
     pub fn has_unread_data(&self) -> bool {
-        !self.inbox.is_empty()
+        !self.inbox.is_empty() || self.has_withheld_data
+    }
+
+    /// Keeps the received data from being read.
+    pub fn withhold_data(&mut self) {
+        self.has_withheld_data = self.has_unread_data();
+        self.inbox.clear();
     }
 
     /// Returns the number of segments that the peer has not acknowledged.

@@ -226,12 +226,15 @@ impl Sockets {
     }
 
     pub(super) fn receive_segment(&mut self, peer: NodeId, segment: Segment) {
-        let now = self.now;
+        let (now, withholds_data) = (self.now, self.withholds_data);
         let is_receiver =
             |stream: &Stream| stream.carries(&segment) && stream.is_client == segment.is_for_client;
         if let Some((id, stream)) = self.intact_stream(is_receiver) {
             stream.timers.restart_keepalive(now);
             stream.receive(segment);
+            if withholds_data {
+                stream.withhold_data();
+            }
             self.changed.insert(id);
             return;
         }

@@ -223,6 +223,10 @@ impl Sockets {
             return;
         };
 
+        if self.withholds_data {
+            return;
+        }
+
         let capacity = self
             .get(id)
             .options

@@ -102,9 +102,11 @@ fn a_long_transfer_whose_messages_look_alike_is_no_livelock() {
 }
 
 #[test]
+#[ignore = "daily"]
 fn a_livelock_that_takes_too_long_to_confirm_is_unknown() {
     let directory = tempfile::tempdir().unwrap();
-    let simulation = transfer(u64::MAX, 1500);
+    let simulation =
+        transfer(u64::MAX, 1500).waive("activity", "Further schedules would take long.");
     let result = modelfuzz::test(&simulation)
         .failures(directory.path())
         .runs(1)
