@@ -29,6 +29,8 @@ pub enum Need {
     Soon,
     /// At some point in a long search.
     Eventually,
+    /// The same, but no schedule can force it, so a short search is exempt.
+    Rarely,
     /// It need not hold at all, and only appears in reports.
     Optional,
     /// It cannot hold, because of a mistake in the setup. Unless it is waived, a search stops with a setup error.

@@ -16,6 +16,7 @@ use std::ptr::NonNull;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Mutex, MutexGuard, Once, OnceLock, PoisonError};
 
+use modelfuzz_core::system::Control;
 use modelfuzz_core::{Owner, environment, statics};
 
 use crate::failure::{Failure, panicked, panicked_silently};
@@ -233,6 +234,19 @@ pub(crate) fn caught() -> Option<Failure> {
     })
 }
 
+/// The negative control that is taking an input from a library, if any.
+static CONTROL: Mutex<Option<Control>> = Mutex::new(None);
+
+/// Returns the negative control that may be the cause if a library panics, hangs or ends the process now. This never
+/// waits, so a signal handler may call it.
+pub fn running_control() -> Option<Control> {
+    *CONTROL.try_lock().ok()?
+}
+
+pub(crate) fn set_control(control: Option<Control>) {
+    *lock(&CONTROL) = control;
+}
+
 /// Notes that a Rust panic starts to unwind. Unless it `is_resumed`, it should have passed through the hook.
 pub fn unwinds(is_resumed: &dyn Fn() -> bool) {
     let is_watched = IS_EXECUTING.get() || current_execution() != 0 && lock(&HANDLERS).is_some();
@@ -297,7 +311,7 @@ fn hook(info: &PanicHookInfo<'_>) {
             // If nodes share a static, the failure needs a second opinion. A control expects panics.
             if let Some(handler) = handlers.system
                 && !statics::sharing().matters()
-                && crate::controls::running().is_none()
+                && running_control().is_none()
             {
                 handler(info);
             }

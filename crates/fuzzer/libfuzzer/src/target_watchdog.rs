@@ -6,7 +6,7 @@ use std::sync::OnceLock;
 use std::{io, thread};
 
 use modelfuzz_core::{Watchdog, environment};
-use modelfuzz_engine::controls;
+use modelfuzz_engine::panics::running_control;
 use modelfuzz_runner::Exit;
 use modelfuzz_runner::child::send_error;
 use modelfuzz_runner::fuzz::signals::write;
@@ -26,7 +26,7 @@ pub(crate) fn install(watchdog: Watchdog) -> io::Result<()> {
 
 /// Exits if a negative control is running. The process could not go on, and no schedule would repeat what has happened.
 pub(crate) fn claim_control() {
-    if let Some(control) = controls::running() {
+    if let Some(control) = running_control() {
         let (_real_environment, name) = (environment::enter(None), control.family());
         stop(format_args!(
             "the system hangs or ends its process in the negative control `{name}`, in which {control}\n\

@@ -11,8 +11,7 @@ use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use modelfuzz_core::environment;
-use modelfuzz_engine::controls;
-use modelfuzz_engine::panics::current_execution;
+use modelfuzz_engine::panics::{current_execution, running_control};
 use modelfuzz_runner::fuzz::signals::{check, current_action, write};
 
 use crate::{signals, target_watchdog};
@@ -110,7 +109,7 @@ extern "C" fn handle_timeout(
     };
 
     // libFuzzer would ignore a hang in a control, or blame its last input.
-    if controls::running().is_some() {
+    if running_control().is_some() {
         let execution = current_execution();
         if execution != 0 && LAST_EXECUTION.swap(execution, Ordering::Relaxed) == execution {
             target_watchdog::claim_control();

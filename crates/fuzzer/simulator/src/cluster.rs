@@ -683,6 +683,9 @@ impl<N: Node> System for Cluster<N> {
         };
         let mut obligations = self.gaps.obligations(profile, faults, self.size());
         obligations.extend(self.of_atomic_steps(profile));
+        if self.checks.has_own_goal() && self.gaps.was_healed.get() {
+            obligations.extend(self.gaps.of_goals());
+        }
         obligations
     }
 

@@ -25,9 +25,9 @@ use super::node::{Context, Links, Node};
 /// How often a timer fires in place of `Node::timeout`, which has never run, before that looks like a rule.
 const MAX_DISPLACED_TIMEOUTS: usize = 16;
 
-/// The number of executions after which something that has never happened looks like a rule. No schedule can force it, so
-/// a shorter search does not ask for it.
-const PATIENCE: usize = 200;
+/// The number of executions after which the cluster reports what has never happened. It is small, because each job of a
+/// search may get only a few.
+const PATIENCE: usize = 8;
 
 /// A method of [`Node`] that a setup can keep from having an effect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -100,6 +100,9 @@ pub(crate) struct Gaps {
     executions: usize,
     /// Whether a node has waited for its disk.
     has_synced: bool,
+    /// Whether the conditions after healing have been evaluated, and whether one of the user's has been false.
+    pub was_healed: Cell<bool>,
+    pub has_unmet_goal: Cell<bool>,
     /// A bit for each decision that a node has asked for.
     pub asked: u64,
     /// A bit for each node that a condition has looked up.
@@ -166,6 +169,16 @@ impl Gaps {
         all
     }
 
+    /// Returns the obligation of a simulation with conditions after healing.
+    pub fn of_goals(&self) -> Option<(Obligation, bool)> {
+        let claim = "a condition after healing is false before the nodes have recovered";
+        let help = "check that the condition covers every node, and reads its current state";
+        let obligation = Obligation::new("liveness/conditions", Need::Rarely, claim, help);
+
+        let has_held = self.has_unmet_goal.get();
+        (has_held || self.executions >= PATIENCE).then_some((obligation, has_held))
+    }
+
     /// State matching undoes unsynced steps, and only an API spec knows whether a call has promised to keep them.
     fn of_undone_answers(&self, profile: &Profile) -> Option<(Obligation, bool)> {
         let node = self.undone_answer.filter(|_| profile.api.is_none())?;
@@ -198,8 +211,11 @@ impl Gaps {
             let may_run = matches!(handler, Handler::Timeout | Handler::Synced)
                 || *handler == Handler::Tick && self.has_ticks;
             let obligation = if has_run || may_run {
-                Obligation::new(name, Need::Eventually, "the handler runs", help)
-                    .blocked_if(!has_run, obstacle)
+                let need = match handler {
+                    Handler::Tick | Handler::Synced => Need::Rarely,
+                    _ => Need::Eventually,
+                };
+                Obligation::new(name, need, "the handler runs", help).blocked_if(!has_run, obstacle)
             } else {
                 Obligation::mistake(name, obstacle, help)
             };
@@ -212,10 +228,7 @@ impl Gaps {
         let mut all = Vec::new();
         let mut add = |name: String, claim, help, has_held: bool| {
             if has_held || self.executions >= PATIENCE {
-                all.push((
-                    Obligation::new(name, Need::Eventually, claim, help),
-                    has_held,
-                ));
+                all.push((Obligation::new(name, Need::Rarely, claim, help), has_held));
             }
         };
 

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use modelfuzz_engine::prune::default_budget;
-use modelfuzz_pipeline::corpus::{self, Entry, File, Rank, Replayer};
+use modelfuzz_pipeline::corpus::{self, Entry, File, Rank, Reader, Replayer};
 use modelfuzz_pipeline::{Helpers, Outcome, Session, Settings};
 use modelfuzz_report::{counted, printable};
 
@@ -30,7 +30,7 @@ pub fn replay_all<'t>(
     session: Session<'t>,
     helpers: &mut dyn Helpers,
 ) -> Result<(Corpus, Session<'t>), TestError> {
-    let (project, name) = (Project::find(), session.runner.target().name());
+    let (project, target) = (Project::find(), session.runner.target());
     let mut replay = Replay {
         budget: default_budget(session.runner.target().description().runtime),
         settings: session.settings.clone(),
@@ -41,7 +41,7 @@ pub fn replay_all<'t>(
     };
 
     for (parent, is_committed) in [("corpus", true), ("fuzz/corpus", false)] {
-        let directory = project.root.join(parent).join(name);
+        let directory = project.root.join(parent).join(target.name());
         if directory.is_dir() {
             replay.directory(&directory, is_committed)?;
         }
@@ -51,7 +51,10 @@ pub fn replay_all<'t>(
         let reason = failure::with_undecided(replay.test, replay.replayer.session(), reason);
         return Err(TestError::Unknown(reason));
     }
-    if let Some(reason) = project.misplaced_corpus(name) {
+    if let Some(reason) = project.misplaced_corpus(Reader {
+        target,
+        settings: &replay.settings,
+    }) {
         return Err(TestError::Unknown(reason));
     }
     Ok((replay.corpus, replay.replayer.into_session()?))

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::{env, fs};
 
-use modelfuzz_pipeline::corpus::{self, Rank};
+use modelfuzz_pipeline::corpus::{self, Contents, Entry, Rank, Reader};
 use modelfuzz_report::printable;
 
 /// The directories in which people keep corpora.
@@ -33,7 +33,8 @@ impl Project {
     }
 
     /// Returns the verdict for a test whose corpus, or a part of it, is where the test does not look.
-    pub fn misplaced_corpus(&self, name: &str) -> Option<String> {
+    pub fn misplaced_corpus(&self, reader: Reader<'_>) -> Option<String> {
+        let name = reader.target.name();
         let expected = self.root.join("corpus").join(name);
         let replayed = [expected.clone(), self.root.join("fuzz/corpus").join(name)];
         let replayed = Vec::from_iter(replayed.iter().flat_map(|it| it.canonicalize()));
@@ -46,7 +47,7 @@ impl Project {
 
             // A link, or a file system that ignores case, may give a replayed directory another name.
             let is_elsewhere = |path: &Path| !replayed.iter().any(|it| is_in(path, it));
-            (paths.into_iter()).find(|path| is_meant_for(path, name) && is_elsewhere(path))
+            (paths.into_iter()).find(|path| is_meant_for(path, reader) && is_elsewhere(path))
         })?;
 
         Some(printable(&format!(
@@ -67,10 +68,13 @@ fn is_in(path: &Path, directory: &Path) -> bool {
         .is_ok_and(|it| it.starts_with(directory))
 }
 
-/// Returns whether a path is a corpus with some spelling of this name, or a file from `merge` that belongs to no corpus.
-fn is_meant_for(path: &Path, name: &str) -> bool {
+/// Returns whether a path is a corpus with some spelling of the target's name, or a schedule that belongs to no corpus.
+fn is_meant_for(path: &Path, reader: Reader<'_>) -> bool {
     if !path.is_dir() {
-        return matches!(Rank::of(path), Rank::Selected(_));
+        // Any bytes decode as choices, so only its name can show that a binary file is a schedule.
+        let entry = Entry::new(path);
+        let is_text = || matches!(reader.read(&entry), Ok(Contents::Schedule(it)) if it.is_text && !it.schedule.0.is_empty());
+        return matches!(entry.rank, Rank::Selected(_)) || entry.rank == Rank::Own && is_text();
     }
 
     let letters = |text: &str| {
@@ -78,5 +82,6 @@ fn is_meant_for(path: &Path, name: &str) -> bool {
             .to_lowercase()
     };
     let own = path.file_name().unwrap_or_default().to_string_lossy();
-    letters(&own) == letters(name) && corpus::list(path).is_ok_and(|files| !files.is_empty())
+    letters(&own) == letters(reader.target.name())
+        && corpus::list(path).is_ok_and(|files| !files.is_empty())
 }

@@ -12,8 +12,6 @@ mod inputs;
 mod outputs;
 mod servers;
 
-use std::sync::Mutex;
-
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::obligation::{Need, Obligation};
 use modelfuzz_core::oracle::OracleKind;
@@ -23,6 +21,7 @@ use modelfuzz_core::{Consistency, Runtime};
 
 use crate::execution::{Execution, SetUpError};
 use crate::failure::{Failure, KnownFailures};
+use crate::panics;
 use crate::runner::Runner;
 use crate::totals::{Totals, crashes};
 pub(crate) use outputs::Tampering;
@@ -36,19 +35,6 @@ pub const EXTRA_ATTEMPTS: usize = 100;
 
 /// A library's stable phase takes longer than its schedule, so only one in this many attempts has one.
 const THOROUGH_INTERVAL: usize = 4;
-
-/// The control that is taking an input from a library, if any.
-static RUNNING: Mutex<Option<Control>> = Mutex::new(None);
-
-/// Returns the control that may be the cause if a library panics, hangs or ends the process now. This never waits, so a
-/// signal handler may call it.
-pub fn running() -> Option<Control> {
-    *RUNNING.try_lock().ok()?
-}
-
-fn set_running(control: Option<Control>) {
-    *RUNNING.lock().expect("nothing panics under this lock") = control;
-}
 
 /// A control with its variants. Noticing one of them is enough.
 #[derive(Clone, Debug)]
@@ -215,9 +201,9 @@ pub fn attempt(
     } else if outputs::is_tampering(trial.control) {
         outputs::attempt(runner, trial, schedule)
     } else {
-        set_running(Some(trial.control));
+        panics::set_control(Some(trial.control));
         let result = inputs::attempt(runner, trial, schedule);
-        set_running(None);
+        panics::set_control(None);
         result
     }
 }

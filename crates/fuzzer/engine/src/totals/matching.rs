@@ -132,7 +132,8 @@ fn undeclared_fault(action: &str) -> Obligation {
     let help = format!(
         "if it models a restart, call `.fault_action(FaultAction::Restart, \"{action}\")`, or pass \
          --fault-actions=restart={action} to `shared_library`; if only a part of it does, make \
-         that part a disjunct of the next-state relation"
+         that part a disjunct of the next-state relation; if it does not, check why a node reports \
+         another state after a restart than before"
     );
     let obstacle = format!(
         "{action} seems to contain a crash or a restart, but the spec may take it at any time, which can hide a bug"

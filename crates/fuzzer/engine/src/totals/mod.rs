@@ -179,6 +179,7 @@ impl Totals {
 
         let system = execution.system_mut().controllable();
         self.current.has_stored = system.is_some_and(|it| it.stored() > 0);
+        self.reached.has_untested_disks |= self.current.has_stored && !crashes(execution.profile());
 
         if self.separating_argument.is_none() {
             self.separating_argument = execution.separating_argument().map(str::to_owned);

@@ -25,6 +25,8 @@ pub struct Reached {
     pub omitted_fields: BTreeSet<String>,
     /// Whether a system that reports its state has returned results that no API spec checks.
     pub has_unchecked_results: bool,
+    /// Whether nodes that never crash have stored something.
+    pub has_untested_disks: bool,
     /// Whether to hide the actions because the user did not write the spec.
     pub hides_actions: bool,
     /// The actions taken so far, or the event names if there is no spec.
@@ -51,6 +53,7 @@ impl Reached {
         self.exceptions.extend(other.exceptions);
         self.omitted_fields.extend(other.omitted_fields);
         self.has_unchecked_results |= other.has_unchecked_results;
+        self.has_untested_disks |= other.has_untested_disks;
 
         match (&mut self.uncompared, other.uncompared) {
             (Some(names), Some(others)) => names.retain(|name| others.contains(name)),
@@ -104,6 +107,9 @@ impl Reached {
     /// Returns lines that say which parts of the spec and the system were never compared.
     pub fn missing_lines(&self) -> Vec<String> {
         let mut lines = Vec::new();
+        if self.has_untested_disks {
+            lines.push("crashes are disabled, so nothing tests what the nodes store".to_owned());
+        }
         if self.hides_actions {
             return lines;
         }

@@ -22,6 +22,9 @@ pub(crate) use messages::{MIN_EXECUTIONS, percent};
 const SOON: u64 = 20;
 const EVENTUALLY: u64 = 1000;
 
+/// The number of executions from which a search must meet the obligations with [`Need::Rarely`].
+const RARELY: u64 = 200;
+
 /// How much a command promises to check, from least to most.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Scope {
@@ -93,7 +96,7 @@ impl Tally {
     fn is_beyond_setup(&self, executions: u64) -> bool {
         let enough = match self.obligation.need {
             Need::Always | Need::Soon => SOON,
-            Need::Eventually | Need::Optional | Need::Impossible => EVENTUALLY,
+            Need::Eventually | Need::Rarely | Need::Optional | Need::Impossible => EVENTUALLY,
         };
         self.obligation.obstacle.is_some() || self.undecided > 0 || executions >= enough
     }
@@ -208,7 +211,8 @@ impl Ledger {
     pub fn gaps(&self, scope: Scope) -> Vec<&Tally> {
         let mut gaps = Vec::from_iter(self.tallies.values());
         gaps.retain(|tally| {
-            let is_unknown = tally.verdict() == Verdict::Unknown;
+            let is_exempt = tally.obligation.need == Need::Rarely && self.executions < RARELY;
+            let is_unknown = tally.verdict() == Verdict::Unknown && !is_exempt;
             match scope {
                 Scope::Schedules => tally.undecided > 0 && tally.waiver.is_none(),
                 Scope::Sample => is_unknown && tally.is_beyond_setup(self.executions),
@@ -237,6 +241,7 @@ enum NeedNames {
     Always,
     Soon,
     Eventually,
+    Rarely,
     Optional,
     Impossible,
 }

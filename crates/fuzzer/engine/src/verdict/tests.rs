@@ -31,6 +31,8 @@ fn each_scope_is_held_to_its_own_promise() {
         (Need::Soon, skipped(20), [false, true, true]),
         (Need::Eventually, skipped(999), [false, false, true]),
         (Need::Eventually, skipped(1000), [false, true, true]),
+        (Need::Rarely, skipped(199), [false; 3]),
+        (Need::Rarely, skipped(200), [false, false, true]),
         (Need::Optional, skipped(1000), [false; 3]),
         (
             Need::Soon,

@@ -48,6 +48,7 @@ impl AsyncNodes {
         // Other checks cannot see a node until it has started, so they could pass vacuously.
         let name = "every node's start function returns";
         nodes.checks.add_after_healing(name, have_started);
+        nodes.checks.mark_as_built_in();
 
         AsyncNodes { nodes, functions }
     }

@@ -5,8 +5,8 @@ use std::cell::Cell;
 use std::rc::Rc;
 
 use modelfuzz::{
-    AdapterError, ApiSpec, ChoiceKind, Context, Links, Node, NodeId, Operation, Persistent,
-    Request, Simulation, TestError, Value,
+    AdapterError, ApiSpec, ChoiceKind, Cluster, Context, Links, Node, NodeId, Operation,
+    Persistent, Request, Simulation, TestError, Value,
 };
 
 const N1: NodeId = NodeId(0);
@@ -23,6 +23,7 @@ enum Slip {
 struct Replica {
     slip: Slip,
     value: Rc<Cell<Option<u64>>>,
+    has_written: bool,
 }
 
 impl Replica {
@@ -50,6 +51,7 @@ impl Node for Replica {
 
     fn call(&mut self, request: Request, cx: &mut Context<'_, Self>) -> Result<(), AdapterError> {
         let call = (request.number(), request.argument("value").ok());
+        self.has_written |= call.1.is_some();
         if cx.id() == N1 {
             self.serve(call, cx);
         } else {
@@ -75,7 +77,11 @@ fn register(slip: Slip, api: ApiSpec) -> Simulation<Replica> {
             Slip::CachesOutside | Slip::NeverUsesDisk => Rc::clone(&outside),
             _ => Rc::new(Cell::new(*cx.disk().contents())),
         };
-        Replica { slip, value }
+        Replica {
+            slip,
+            value,
+            has_written: false,
+        }
     };
 
     Simulation::new("register", start)
@@ -177,4 +183,47 @@ fn a_node_may_refuse_to_start_without_its_data() {
         let simulation = Simulation::new("strict", start).nodes(1).max_choices(20);
         assert_eq!(verdict(&simulation, 40), Ok(40));
     }
+}
+
+#[test]
+fn a_condition_after_healing_must_be_false_at_first() {
+    let has_value =
+        |cluster: &Cluster<Replica>| cluster.node(N1).is_some_and(|it| it.value.get().is_some());
+    let vacuous = with_slip(Slip::None).after_healing("runs", |it| it.running().next().is_some());
+    let unknown = verdict(&vacuous, 300).unwrap_err();
+    assert!(unknown.contains("`liveness/conditions`"), "{unknown}");
+
+    // The first write may still be on its way to n1.
+    let is_idle = move |cluster: &Cluster<Replica>| {
+        has_value(cluster) || cluster.running().all(|it| !it.has_written)
+    };
+    let real = with_slip(Slip::None).disable(&[
+        ChoiceKind::Crash,
+        ChoiceKind::Drop,
+        ChoiceKind::Partition,
+    ]);
+    assert!(verdict(&real.after_healing("has a value", is_idle), 300).is_ok());
+}
+
+#[test]
+fn the_summary_says_if_no_crash_tests_the_disks() {
+    let directory = tempfile::tempdir().expect("there is space");
+    let summary = |simulation: Simulation<Replica>| {
+        let test = modelfuzz::test(&simulation).failures(directory.path());
+        test.runs(60).try_run().expect("it passes").to_string()
+    };
+
+    let note = "nothing tests what the nodes store";
+    assert!(summary(with_slip(Slip::None).disable(&[ChoiceKind::Crash])).contains(note));
+    assert!(!summary(with_slip(Slip::None)).contains(note));
+}
+
+#[test]
+fn a_gap_is_found_however_few_schedules_each_job_gets() {
+    let directory = tempfile::tempdir().expect("there is space");
+    let simulation = with_slip(Slip::None).decisions(&["unused"]);
+    let test = modelfuzz::test(&simulation).failures(directory.path());
+
+    let error = test.runs(200).jobs(4).try_run().unwrap_err().to_string();
+    assert!(error.contains("`decision/unused`"), "{error}");
 }

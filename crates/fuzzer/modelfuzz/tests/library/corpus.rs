@@ -329,5 +329,10 @@ fn a_corpus_in_the_wrong_place_makes_the_verdict_unknown() {
             );
             fs::remove_file(path).unwrap();
         }
+
+        write("../corpus/notes.txt", "These are the corpora.");
+        assert_eq!(run(&simulation, 0).unwrap().corpus, 1);
+        write("../corpus/stall.txt", "timeout n1");
+        assert!(unknown(&simulation).contains("not replayed ../corpus/stall.txt"));
     });
 }

@@ -117,6 +117,11 @@ impl StablePhase<'_> {
             return self.pass_round();
         }
         self.restart_nodes()?;
+
+        // A condition that is true even now, in every execution, says nothing about recovery. The system notes that.
+        if self.missing_nodes().is_empty() {
+            let _ = self.execution.system.check_healed();
+        }
         self.deliver_backlog()
     }
 
