@@ -12,19 +12,18 @@ mod inputs;
 mod outputs;
 mod servers;
 
+use modelfuzz_core::Runtime;
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::obligation::{Need, Obligation};
 use modelfuzz_core::oracle::OracleKind;
 use modelfuzz_core::schedule::{Choice, Configuration, NodeRef, Schedule, Unsynced};
 use modelfuzz_core::system::{Control, WrongResult};
-use modelfuzz_core::{Consistency, Runtime};
 
 use crate::execution::{Execution, SetUpError};
 use crate::failure::{Failure, KnownFailures};
 use crate::panics;
 use crate::runner::Runner;
 use crate::totals::{Totals, crashes};
-pub(crate) use outputs::Tampering;
 
 /// The number of schedules that a control gets at a time.
 pub const ATTEMPTS: usize = 20;
@@ -171,16 +170,6 @@ fn of_checks(execution: &Execution) -> Vec<Control> {
         controls.push(Control::WithheldStep);
     }
     controls
-}
-
-/// Returns whether a library's results must survive a crash of all nodes. If they do so without a disk, the data lives
-/// outside the simulation.
-pub(crate) fn needs_disks(execution: &Execution) -> bool {
-    let profile = execution.profile();
-    let is_linearizable =
-        (profile.api.iter()).any(|it| it.consistency == Consistency::Linearizable);
-    let restricts_results = (execution.calls.iter()).any(|it| it.monitor.restricts_results());
-    is_linearizable && restricts_results && !profile.has_fault_budget
 }
 
 /// Repeats a schedule with a control.

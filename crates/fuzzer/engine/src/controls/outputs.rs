@@ -1,22 +1,15 @@
 //! The controls that show a library's checks something other than what its nodes have done.
 
-use std::sync::Arc;
-
 use modelfuzz_conformance::{action_of, failures};
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::schedule::{Choice, Configuration, Schedule};
-use modelfuzz_core::state::Waiting;
-use modelfuzz_core::system::{Control, WrongResult};
-use modelfuzz_core::trace::{Event, OBSERVATION, Text, Value, call_number};
+use modelfuzz_core::system::Control;
+use modelfuzz_core::trace::Event;
 
 use super::{Attempt, Trial, counts};
-use crate::execution::{Observer, SetUpError};
+use crate::execution::{Observer, SetUpError, Tampering};
 use crate::failure::Failure;
 use crate::runner::Runner;
-use crate::totals::is_informative;
-
-/// The distance of an invented number from the real one. No schedule writes a value that far away.
-const INVENTED_OFFSET: i64 = 1_000_003;
 
 pub(super) fn is_tampering(control: Control) -> bool {
     matches!(control, Control::WrongResult(..) | Control::WithheldStep)
@@ -31,12 +24,7 @@ pub(super) fn attempt(
         return withhold_step(runner, &schedule.0);
     };
 
-    let tampering = Tampering::Results(WrongResults {
-        operation: runner.execution().operations()[at].name.clone(),
-        how,
-        calls: Vec::new(),
-        first: None,
-    });
+    let tampering = Tampering::results(runner.execution().operations()[at].name.clone(), how);
     Ok(match run(runner, &schedule.0, Some(tampering), &mut ()) {
         Ok(Some(failure)) if counts(&failure, runner) => Attempt::Noticed(failure.signature.oracle),
         Ok(_) => Attempt::Missed,
@@ -57,12 +45,7 @@ fn withhold_step(runner: &mut Runner<'_>, choices: &[Choice]) -> Result<Attempt,
         return Ok(Attempt::Missed);
     };
 
-    let tampering = Tampering::Reports(Standstill {
-        node,
-        reports_left: report,
-        fields: Vec::new(),
-        is_over: false,
-    });
+    let tampering = Tampering::standstill(node, report);
 
     // Any other mismatch would only show that the reports no longer fit together.
     let is_omission = |failure: &Failure| {
@@ -92,75 +75,6 @@ fn run(
     result
 }
 
-/// A change to the events, between the system and the checks.
-pub(crate) enum Tampering {
-    Results(WrongResults),
-    Reports(Standstill),
-}
-
-impl Tampering {
-    /// Changes an event, and returns whether the checks get to see it.
-    pub fn apply(&mut self, event: &mut Event) -> bool {
-        match self {
-            Tampering::Results(results) => {
-                results.apply(event);
-                true
-            }
-            Tampering::Reports(standstill) => standstill.apply(event),
-        }
-    }
-}
-
-/// Changes the results of one operation.
-pub(crate) struct WrongResults {
-    operation: Text,
-    how: WrongResult,
-    /// The numbers of its calls.
-    calls: Vec<u64>,
-    first: Option<Value>,
-}
-
-impl WrongResults {
-    fn apply(&mut self, event: &mut Event) {
-        match event.name.strip_prefix(OBSERVATION) {
-            Some("Called") => {
-                if matches!(event.field("operation"), Some(Value::Str(it) | Value::Constant(it)) if *it == self.operation)
-                {
-                    self.calls.push(call_number(event));
-                }
-            }
-            Some("Returned") if self.calls.contains(&call_number(event)) => {
-                let mut fields = event.fields.iter_mut();
-                let Some((_, result)) =
-                    fields.find(|(name, it)| name == "result" && is_informative(it))
-                else {
-                    return;
-                };
-
-                match self.how {
-                    WrongResult::Invented => invent(result),
-                    WrongResult::Repeated => {
-                        *result = self.first.get_or_insert_with(|| result.clone()).clone()
-                    }
-                }
-            }
-            _ => {}
-        }
-    }
-}
-
-fn invent(value: &mut Value) {
-    match value {
-        Value::Bool(truth) => *truth = !*truth,
-        Value::Int(number) => *number = number.wrapping_add(INVENTED_OFFSET),
-        Value::Node(node) => *node = NodeId(u8::from(node.0 == 0)),
-        Value::Seq(items) | Value::Set(items) => items.iter_mut().for_each(invent),
-        Value::Record(fields) => fields.iter_mut().for_each(|(_, it)| invent(it)),
-        _ if *value == Value::NIL => {}
-        _ => *value = Value::str("invented"),
-    }
-}
-
 /// Finds the last report in which the spec takes an urgent step.
 struct UrgentSteps {
     urgent: Vec<&'static str>,
@@ -185,42 +99,5 @@ impl Observer for UrgentSteps {
         {
             self.last_step = Some((self.reports - 1, node));
         }
-    }
-}
-
-/// Makes a node seem to take its inputs without doing anything, from some report until it stops waiting for its disk.
-pub(crate) struct Standstill {
-    node: NodeId,
-    reports_left: usize,
-    /// Its last state before that.
-    fields: Vec<(Text, Value)>,
-    is_over: bool,
-}
-
-impl Standstill {
-    fn apply(&mut self, event: &mut Event) -> bool {
-        let is_own = event.node == Some(self.node);
-        if self.reports_left > 0 {
-            if let Some(report) = &event.report {
-                self.reports_left -= 1;
-                if let (true, [state]) = (is_own, &report.nodes[..]) {
-                    self.fields.clone_from(&state.fields);
-                }
-            }
-            return true;
-        }
-
-        // Whatever the other nodes do from now on may depend on the step.
-        let Some(report) = event.report.as_mut().filter(|_| is_own && !self.is_over) else {
-            return false;
-        };
-        let report = Arc::make_mut(report);
-        report.sent.clear();
-        for state in &mut report.nodes {
-            state.fields.clone_from(&self.fields);
-        }
-
-        self.is_over = report.waiting == Waiting::No;
-        true
     }
 }

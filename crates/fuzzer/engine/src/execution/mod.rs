@@ -5,6 +5,7 @@ mod call_check;
 mod checkpoint;
 mod required;
 mod stable_phase;
+mod tampering;
 #[cfg(test)]
 mod tests;
 mod unchecked;
@@ -15,7 +16,6 @@ use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 pub use crate::observer::{ApiVisit, ModelState, Observer, Visit};
 pub use stable_phase::ShortPhase;
 
-use crate::controls::Tampering;
 use crate::failure::{Failure, KnownFailures, wrong};
 use crate::observer::Steps;
 use crate::oracle::Oracles;
@@ -41,6 +41,7 @@ use modelfuzz_spec::{LoadError, Spec};
 use modelfuzz_tla::value::Symbol;
 pub(crate) use required::actions;
 use required::check_required;
+pub(crate) use tampering::{Tampering, is_informative};
 
 /// The work of starting a node at the beginning of an execution.
 const START_WORK: u64 = 10;

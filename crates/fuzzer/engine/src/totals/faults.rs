@@ -6,7 +6,7 @@ use modelfuzz_core::obligation::Obligation;
 use modelfuzz_core::schedule::fault::{Fault, FaultTable, Number, Role};
 use modelfuzz_core::schedule::{Choice, ChoiceKind, NodeRef, Unsynced};
 use modelfuzz_core::system::{Control, Status};
-use modelfuzz_core::{Profile, Runtime};
+use modelfuzz_core::{Consistency, Profile, Runtime};
 
 use crate::execution::Execution;
 use crate::verdict::obligations::{MINORITY, crash, fault};
@@ -111,6 +111,16 @@ fn of_minority(execution: &Execution) -> Obligation {
         obligation.need = Impossible;
     }
     obligation
+}
+
+/// Returns whether a library's results must survive a crash of all nodes. If they do so without a disk, the data lives
+/// outside the simulation.
+pub(super) fn needs_disks(execution: &Execution) -> bool {
+    let profile = execution.profile();
+    let is_linearizable =
+        (profile.api.iter()).any(|it| it.consistency == Consistency::Linearizable);
+    let restricts_results = (execution.calls.iter()).any(|it| it.monitor.restricts_results());
+    is_linearizable && restricts_results && !profile.has_fault_budget
 }
 
 /// Returns whether schedulers draw some kind of crash.

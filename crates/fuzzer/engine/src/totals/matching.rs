@@ -3,7 +3,6 @@
 use modelfuzz_conformance::Matcher;
 use modelfuzz_core::node::NodeId;
 use modelfuzz_core::obligation::{Checked, Need, Obligation};
-use modelfuzz_core::trace::Value;
 
 use super::Totals;
 use crate::execution::Execution;
@@ -156,9 +155,4 @@ fn vanished_field(field: &str) -> Obligation {
         help,
     )
     .blocked_if(true, &obstacle)
-}
-
-/// Returns whether a call's result could be wrong, unlike `()`.
-pub(crate) fn is_informative(result: &Value) -> bool {
-    *result != Value::NIL && !matches!(result, Value::Seq(items) if items.is_empty())
 }

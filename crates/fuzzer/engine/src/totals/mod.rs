@@ -28,8 +28,7 @@ use modelfuzz_core::{Disabled, Options};
 use modelfuzz_tla::State;
 use modelfuzz_tla::hash::Map;
 
-use crate::controls;
-use crate::execution::Execution;
+use crate::execution::{Execution, is_informative};
 use crate::failure::{Failure, KnownFailures, LIVENESS};
 use crate::observer::{Observer, Visit};
 use crate::verdict::obligations::{self, ASSERTION_PREFIX, EXECUTIONS};
@@ -41,7 +40,6 @@ use settings::Settings;
 
 pub use calls::OperationTotals;
 pub(crate) use faults::{Cause, crashes};
-pub(crate) use matching::is_informative;
 pub use reached::Reached;
 pub use subtotals::Subtotals;
 
@@ -109,7 +107,7 @@ impl Totals {
             checks_spec: options.oracles.has(OracleKind::Conformance),
             matching: profile.matching.clone(),
             has_model: execution.model().is_some(),
-            needs_disks: controls::needs_disks(execution),
+            needs_disks: faults::needs_disks(execution),
             has_delivered: false,
             calls: CallCounts::new(execution, options),
             separating_argument: None,

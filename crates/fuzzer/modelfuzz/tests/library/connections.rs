@@ -79,6 +79,10 @@ fn a_connection_has_no_gaps_and_always_reconnects() {
     let simulation = Simulation::new("connections", Counter::<true>::start)
         .operation(Operation::write())
         .max_choices(60)
+        .waive(
+            "liveness/conditions",
+            "The nodes connect as soon as they restart.",
+        )
         .waive("control/wipe", "The writes only delay messages.")
         .waive("activity", "Only an assertion reads the messages.")
         .after_healing("all nodes are connected", |cluster| {

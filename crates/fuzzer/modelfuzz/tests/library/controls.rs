@@ -23,11 +23,13 @@ enum Slip {
 struct Replica {
     slip: Slip,
     value: Rc<Cell<Option<u64>>>,
-    has_written: bool,
+    /// The calls that it has taken from clients, minus those that it has served.
+    open: i64,
 }
 
 impl Replica {
     fn serve(&mut self, (call, written): (u64, Option<u64>), cx: &mut Context<'_, Self>) {
+        self.open -= 1;
         let Some(value) = written else {
             return cx.succeed(call, self.value.get().map_or(Value::NIL, Value::from));
         };
@@ -51,7 +53,7 @@ impl Node for Replica {
 
     fn call(&mut self, request: Request, cx: &mut Context<'_, Self>) -> Result<(), AdapterError> {
         let call = (request.number(), request.argument("value").ok());
-        self.has_written |= call.1.is_some();
+        self.open += 1;
         if cx.id() == N1 {
             self.serve(call, cx);
         } else {
@@ -80,7 +82,7 @@ fn register(slip: Slip, api: ApiSpec) -> Simulation<Replica> {
         Replica {
             slip,
             value,
-            has_written: false,
+            open: 0,
         }
     };
 
@@ -187,22 +189,20 @@ fn a_node_may_refuse_to_start_without_its_data() {
 
 #[test]
 fn a_condition_after_healing_must_be_false_at_first() {
-    let has_value =
-        |cluster: &Cluster<Replica>| cluster.node(N1).is_some_and(|it| it.value.get().is_some());
     let vacuous = with_slip(Slip::None).after_healing("runs", |it| it.running().next().is_some());
     let unknown = verdict(&vacuous, 300).unwrap_err();
     assert!(unknown.contains("`liveness/conditions`"), "{unknown}");
 
-    // The first write may still be on its way to n1.
-    let is_idle = move |cluster: &Cluster<Replica>| {
-        has_value(cluster) || cluster.running().all(|it| !it.has_written)
-    };
+    let is_idle = |it: &Cluster<Replica>| it.running().map(|node| node.open).sum::<i64>() == 0;
     let real = with_slip(Slip::None).disable(&[
         ChoiceKind::Crash,
         ChoiceKind::Drop,
         ChoiceKind::Partition,
     ]);
-    assert!(verdict(&real.after_healing("has a value", is_idle), 300).is_ok());
+    assert_eq!(
+        verdict(&real.after_healing("all calls are served", is_idle), 300),
+        Ok(300)
+    );
 }
 
 #[test]
