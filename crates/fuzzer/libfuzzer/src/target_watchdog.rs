@@ -30,7 +30,7 @@ pub(crate) fn claim_control() {
         let (_real_environment, name) = (environment::enter(None), control.family());
         stop(format_args!(
             "the system hangs or ends its process in the negative control `{name}`, in which {control}\n\
-             help: if it is meant to, waive `{name}`: see docs/guides/verdicts.md\n"
+             help: `cargo test` shows whether it also does so without the sabotage; if not, waive `{name}`: see docs/guides/verdicts.md\n"
         ));
     }
 }

@@ -35,8 +35,8 @@ static WATCHDOG: OnceLock<Option<Watchdog>> = OnceLock::new();
 /// Whether a thread is in libFuzzer's handler.
 static IS_REPORTING: AtomicBool = AtomicBool::new(false);
 
-/// The execution of a negative control that the periodic signal has last interrupted.
-static LAST_EXECUTION: AtomicU64 = AtomicU64::new(0);
+/// The executions of negative controls that the signal has last interrupted. It comes twice in each timeout.
+static LAST_EXECUTIONS: [AtomicU64; 2] = [const { AtomicU64::new(0) }; 2];
 
 type Handler = extern "C" fn(libc::c_int, *mut libc::siginfo_t, *mut libc::c_void);
 
@@ -111,7 +111,9 @@ extern "C" fn handle_timeout(
     // libFuzzer would ignore a hang in a control, or blame its last input.
     if running_control().is_some() {
         let execution = current_execution();
-        if execution != 0 && LAST_EXECUTION.swap(execution, Ordering::Relaxed) == execution {
+        let last = LAST_EXECUTIONS[0].swap(execution, Ordering::Relaxed);
+        let earlier = LAST_EXECUTIONS[1].swap(last, Ordering::Relaxed);
+        if execution != 0 && earlier == execution {
             target_watchdog::claim_control();
         }
         return;

@@ -32,8 +32,8 @@ type Condition<N> = Rc<dyn Fn(&Cluster<N>) -> Option<String>>;
 pub struct Checks<N: Node> {
     invariants: Vec<(&'static str, Condition<N>)>,
     after_healing: Vec<(&'static str, Condition<N>)>,
-    /// How many of those come from modelfuzz. They precede the user's.
-    built_in: usize,
+    /// Whether evaluating those runs the nodes' tasks.
+    pub are_async: bool,
 }
 
 // Deriving these traits would require `N` to implement them.
@@ -42,7 +42,7 @@ impl<N: Node> Default for Checks<N> {
         Checks {
             invariants: Vec::new(),
             after_healing: Vec::new(),
-            built_in: 0,
+            are_async: false,
         }
     }
 }
@@ -52,7 +52,7 @@ impl<N: Node> Clone for Checks<N> {
         Checks {
             invariants: self.invariants.clone(),
             after_healing: self.after_healing.clone(),
-            built_in: self.built_in,
+            are_async: self.are_async,
         }
     }
 }
@@ -76,16 +76,6 @@ impl<N: Node> Checks<N> {
     ) {
         let condition = move |cluster: &Cluster<N>| condition(cluster).violation();
         self.after_healing.push((name, Rc::new(condition)));
-    }
-
-    /// Declares that the conditions so far are not the user's.
-    pub fn mark_as_built_in(&mut self) {
-        self.built_in = self.after_healing.len();
-    }
-
-    /// Returns whether the user has added a condition after healing.
-    pub(crate) fn has_own_goal(&self) -> bool {
-        self.after_healing.len() > self.built_in
     }
 
     /// Lists the names of all conditions.
@@ -114,12 +104,13 @@ impl<N: Node> Checks<N> {
     }
 
     pub(crate) fn check_healed(&self, cluster: &Cluster<N>) -> Result<(), CheckError> {
-        cluster.gaps.was_healed.set(true);
-        let (built_in, own) = self.after_healing.split_at(self.built_in);
-        let of_user =
-            || first_violation(own, cluster).inspect(|_| cluster.gaps.has_unmet_goal.set(true));
+        let violation = first_violation(&self.after_healing, cluster);
+        cluster
+            .gaps
+            .has_unmet_goal
+            .update(|it| it || violation.is_some());
 
-        match first_violation(built_in, cluster).or_else(of_user) {
+        match violation {
             Some((name, why)) => Err(format!("`{name}` does not become true\n{why}").into()),
             None => Ok(()),
         }

@@ -126,7 +126,7 @@ pub struct Cluster<N: Node> {
     pub(crate) keeps_past_messages: bool,
     has_used_tcp: bool,
     pub(crate) clock: Clock<N>,
-    checks: Checks<N>,
+    pub(crate) checks: Checks<N>,
     pub(crate) faults: Faults,
     pub(crate) adversary: Adversary<N>,
     /// The messages that the node sent in the current call. The vector is reused to avoid
@@ -683,7 +683,7 @@ impl<N: Node> System for Cluster<N> {
         };
         let mut obligations = self.gaps.obligations(profile, faults, self.size());
         obligations.extend(self.of_atomic_steps(profile));
-        if self.checks.has_own_goal() && self.gaps.was_healed.get() {
+        if self.gaps.has_probed_goals {
             obligations.extend(self.gaps.of_goals());
         }
         obligations

@@ -1,7 +1,8 @@
 //! The negative controls that a cluster plants. The engine looks for their effects.
 
+use modelfuzz_core::environment;
 use modelfuzz_core::node::NodeId;
-use modelfuzz_core::system::{Control, Controllable};
+use modelfuzz_core::system::{Control, Controllable, System};
 
 use super::cluster::Cluster;
 use super::disk::DiskSlot;
@@ -25,6 +26,19 @@ impl<N: Node> Controllable for Cluster<N> {
 
     fn set_control(&mut self, control: Option<Control>) {
         self.control = control;
+    }
+
+    fn probe_goals(&mut self) {
+        // An async condition would disturb the nodes, and is also the only way to await something in an invariant.
+        if !self.checks.needs_healing() || self.checks.are_async {
+            return;
+        }
+
+        // A condition may rely on the first messages after a restart.
+        let mut is_met = false;
+        environment::ignore_panics(|| is_met = self.check_healed().is_ok());
+        self.gaps.has_probed_goals = true;
+        self.gaps.has_unmet_goal.update(|it| it || !is_met);
     }
 
     fn stored(&mut self) -> u64 {

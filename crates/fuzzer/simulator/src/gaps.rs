@@ -100,8 +100,8 @@ pub(crate) struct Gaps {
     executions: usize,
     /// Whether a node has waited for its disk.
     has_synced: bool,
-    /// Whether the conditions after healing have been evaluated, and whether one of the user's has been false.
-    pub was_healed: Cell<bool>,
+    /// Whether the conditions after healing have been probed, and whether one has been false.
+    pub has_probed_goals: bool,
     pub has_unmet_goal: Cell<bool>,
     /// A bit for each decision that a node has asked for.
     pub asked: u64,
@@ -172,7 +172,7 @@ impl Gaps {
     /// Returns the obligation of a simulation with conditions after healing.
     pub fn of_goals(&self) -> Option<(Obligation, bool)> {
         let claim = "a condition after healing is false before the nodes have recovered";
-        let help = "check that the condition covers every node, and reads its current state";
+        let help = "check that the condition covers every node, and reads its current state; if it must always hold, make it an invariant";
         let obligation = Obligation::new("liveness/conditions", Need::Rarely, claim, help);
 
         let has_held = self.has_unmet_goal.get();

@@ -49,6 +49,9 @@ pub trait Controllable {
     /// any setup error that it has caused.
     fn set_control(&mut self, control: Option<Control>);
 
+    /// Notes whether a library's conditions after healing can be false, by evaluating them before the nodes have recovered.
+    fn probe_goals(&mut self) {}
+
     /// Counts the writes and the directories of a library's nodes since the last reset.
     fn stored(&mut self) -> u64 {
         0

@@ -48,7 +48,7 @@ impl AsyncNodes {
         // Other checks cannot see a node until it has started, so they could pass vacuously.
         let name = "every node's start function returns";
         nodes.checks.add_after_healing(name, have_started);
-        nodes.checks.mark_as_built_in();
+        nodes.checks.are_async = true;
 
         AsyncNodes { nodes, functions }
     }

@@ -18,7 +18,7 @@ use super::{Message, Request, Role, tell, watchdog};
 use crate::running::{RunningTest, Unminimized};
 use crate::{TestError, failure};
 
-/// The error for a schedule that does not kill a job again.
+/// The error for a schedule that has killed a job, but then passes.
 pub const NOT_REPEATED: &str = "a job was killed";
 
 /// Starting an executor costs the minimiser's usual work divided by this.
@@ -126,7 +126,8 @@ pub fn recover(
 ) -> Result<TestError, TestError> {
     let (parameters, failure) = (&launcher.parameters, wreck.failure);
     let schedule = Schedule::from_bytes(&failure.schedule, usize::MAX);
-    let signature = Signature::parse(&failure.signature).expect("all jobs have the same oracles");
+    let mut signature =
+        Signature::parse(&failure.signature).expect("all jobs have the same oracles");
 
     let mut executors = Executors {
         launcher,
@@ -134,9 +135,7 @@ pub fn recover(
     };
     if wreck.is_doubtful {
         let (failed, _) = executors.run(&schedule, true).map_err(TestError::setup)?;
-        if failed.is_none_or(|it| it.signature != signature) {
-            return Err(TestError::setup(NOT_REPEATED));
-        }
+        signature = failed.ok_or(TestError::setup(NOT_REPEATED))?.signature;
     }
 
     let test = &mut RunningTest::start(target.name(), parameters, elapsed);

@@ -118,9 +118,10 @@ impl StablePhase<'_> {
         }
         self.restart_nodes()?;
 
-        // A condition that is true even now, in every execution, says nothing about recovery. The system notes that.
-        if self.missing_nodes().is_empty() {
-            let _ = self.execution.system.check_healed();
+        if self.missing_nodes().is_empty()
+            && let Some(system) = self.execution.system.controllable()
+        {
+            system.probe_goals();
         }
         self.deliver_backlog()
     }
